@@ -3,8 +3,6 @@ import Testing
 
 @testable import RaftResources
 
-private typealias Settings = [String: BusValue]
-
 private func texts(_ texts: String...) -> BusValue { .list(texts.map(BusValue.text)) }
 
 /// Returns commands in the format of systemd's `ExecStart` property: the program, its arguments,
@@ -36,15 +34,6 @@ private func loadedGate(asRoot: Bool) -> Settings {
     ]
 }
 
-/// Returns the unit `app`, which runs as the user `app` and has these settings.
-private func unit(_ settings: Settings...) throws -> GatedUnit {
-    let name = try #require(UnitName("app"))
-    let usual: Settings = ["LoadState": .text("loaded"), "User": .text("app")]
-    let all = settings.reduce(usual) { $0.merging($1) { $1 } }
-    let unitSettings = UnitSettings(name, .list(all.map { .list([.text($0), $1]) }))
-    return GatedUnit(gate: UnitGate(name, cluster: "web"), settings: unitSettings)
-}
-
 extension GatedUnit {
     fileprivate var writesGateAsRoot: Bool { dropIn.contains("ExecCondition=+") }
 }
@@ -65,6 +54,8 @@ struct GatedUnitTests {
                     allowing: true, Array(UnitSettings.systemCallsOfGate))
             ],
             ["ExecStartPreEx": rootPreparation], ["WorkingDirectory": .text("/srv/app")],
+            ["ExecStartPreEx": rootPreparation, "ReadOnlyPaths": ["/", "-/run/app"]],
+            ["ExecStartPreEx": rootPreparation, "WorkingDirectory": "/srv/app", "User": "root"],
         ]
         for settings in harmless {
             let dropIn = try unit(settings).dropIn
@@ -80,6 +71,7 @@ struct GatedUnitTests {
         let blocking: [Settings] = [
             sandbox,
             ["NoExecPaths": texts("/"), "ExecPaths": texts("/usr/bin", "/bin")],
+            ["NoExecPaths": ["/", "/usr/bin"], "ExecPaths": ["/usr", "/bin", "/lib", "/lib64"]],
             ["InaccessiblePaths": texts("-/run/raft")],
             ["InaccessiblePaths": texts("/bin/sh")],
             ["SystemCallFilter": systemCalls(allowing: true, ["read", "write"])],
@@ -101,7 +93,8 @@ struct GatedUnitTests {
         "a unit's installed ExecCondition= gate is outdated if it runs as the wrong user for the sandbox"
     )
     func outdated() throws {
-        #expect(try unit(loadedGate(asRoot: true)).hasOutdatedGate)
+        #expect(
+            try unit(loadedGate(asRoot: true)).hasOutdatedGate && !unit(sandbox).hasOutdatedGate)
         #expect(try !unit(loadedGate(asRoot: true), sandbox).hasOutdatedGate)
         #expect(try !unit(loadedGate(asRoot: false)).hasOutdatedGate)
         #expect(try unit(loadedGate(asRoot: false), sandbox).hasOutdatedGate)
@@ -121,6 +114,8 @@ struct GatedUnitTests {
             ),
             (["EnvironmentFiles": environmentFile("/etc/no-such-app.env")], nil),
             (["Environment": texts("LD_PRELOAD=libz.so.1:/usr/lib/a.so", "DATA=/tmp")], nil),
+            (["Environment": ["FOO=", "LD_PRELOAD=", "BAR"]], nil),
+            (["Environment": ["LD_LIBRARY_PATH=/usr/lib:"], "WorkingDirectory": "~"], "~/"),
         ]
         for (settings, path) in cases {
             #expect(try unit(sandbox, settings).pathThatExposesRoot == path)
@@ -133,6 +128,20 @@ struct GatedUnitTests {
         }
     }
 
+    @Test("a gate blocks a start unless the unit treats each of its exit statuses as a success")
+    func blocking() throws {
+        let test: BusValue = ["test", ["/usr/bin/test", "-e", .text(gatePath)]]
+        let script: BusValue = ["sh", ["/bin/sh", "-c", "test -e \(gatePath) || exit 254"]]
+        let other: BusValue = ["sh", ["/bin/sh", "-c", "true"]]
+        let cases: [(conditions: BusValue, successes: BusValue, blocks: Bool)] = [
+            ([other], [], false), ([test], [], true), ([test], [1], false),
+            ([test, script], [1], true), ([test, script], [1, 254], false),
+        ]
+        for (conditions, successes, blocks) in cases {
+            let app = try unit(["ExecCondition": conditions, "SuccessExitStatus": [successes]])
+            #expect(app.settings.canStartBeBlocked(by: app.gate) == blocks)
+        }
+    }
 }
 
 struct StartPredictionTests {
@@ -140,12 +149,12 @@ struct StartPredictionTests {
     private let program: Settings = ["ExecStart": commands(gone)]
     private let directory: Settings = ["WorkingDirectory": .text("/opt/no-such-app")]
 
-    /// Predicts the start on a machine that has every account but `gone`, and cannot look up
-    /// `ldap`.
+    /// Predicts the start on a machine that has every account but `gone` and `4711`, and cannot
+    /// look up `ldap`.
     private func predict(_ units: GatedUnit..., mounts: String = "") -> StartPrediction {
         let accounts = AccountCache { account in
             if account == .user("ldap") { return .unknown }
-            return [.user("gone"), .group("gone")].contains(account)
+            return [.user("gone"), .group("gone"), .group("4711")].contains(account)
                 ? .missing : .found(home: "/no-home")
         }
         return StartPrediction(units, mounts: MountTable(mounts), accounts: accounts)
@@ -172,6 +181,10 @@ struct StartPredictionTests {
             (directory, "the directory /opt/no-such-app does not exist"),
             (["WorkingDirectory": .text("~")], "the directory /no-home does not exist"),
             (sandbox, "NoExecPaths= keeps its gate shut"),
+            (
+                ["User": "gone", "Wants": ["network.target", "a.socket"]],
+                "the user gone does not exist"
+            ),
         ]
         for (settings, reason) in cases {
             #expect(try predict(unit(loadedGate(asRoot: false), settings)).blockers == [reason])
@@ -211,7 +224,11 @@ struct StartPredictionTests {
             unit(["ExecStart": commands(Self.gone, ignoringFailure: true)]),
             unit(["EnvironmentFiles": environmentFile(Self.gone, isOptional: true)]),
             unit(["User": .text("gone"), "Group": .text("gone"), "DynamicUser": .number(1)]),
-            unit(["User": .text("ldap")]),
+            unit(["User": .text("ldap")]), unit(["User": "", "Group": "4711"]),
+            unit(program, ["MountImages": [["/a.raw", "/opt"]]]),
+            unit(
+                loadedGate(asRoot: false),
+                ["RootDirectory": "/srv/no-such-root", "Requires": ["srv.mount"]]),
             unit(["WorkingDirectory": .text("!/opt/no-such-app")]),
             unit(["WorkingDirectory": .text("/run/no-such-app")]),
             unit(["WorkingDirectory": .text("/var/lib/gone"), "StateDirectory": texts("gone/db")]),

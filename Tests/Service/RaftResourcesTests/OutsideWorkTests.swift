@@ -6,8 +6,10 @@ import Testing
 @Suite("Work outside a unit's control group")
 struct OutsideWorkTests {
     /// Returns the property `ExecStop` for one command, which has not ended if `code` is 0.
-    private func stopCommand(code: UInt64, status: UInt64 = 0) -> BusValue {
-        .list([.list((Array(repeating: 0, count: 8) + [code, status]).map(BusValue.number))])
+    private func stopCommand(code: BusValue, status: BusValue = 0, isOptional: Bool = false)
+        -> BusValue
+    {
+        [[0, 0, isOptional ? 1 : 0, 0, 0, 0, 0, 0, code, status]]
     }
 
     @Test("a unit counts as a container only if it runs nothing but a client and its helpers")
@@ -28,6 +30,9 @@ struct OutsideWorkTests {
             (false, [stopCommand(code: 1), unfinished], false),
             (false, [stopCommand(code: 2, status: 9)], true),
             (true, [stopCommand(code: 1, status: 1), unfinished], true),
+            (true, [[stopCommand(code: 1, status: 1)[0], unfinished[0]]], true),
+            (false, [stopCommand(code: 1, status: 1, isOptional: true)], false),
+            (false, [stopCommand(code: 2, status: 9, isOptional: true)], true),
         ]
         for (isSpared, replies, mayRemain) in cases {
             var evidence = UnitEndEvidence()

@@ -5,16 +5,6 @@ import Testing
 @testable import RaftResources
 
 struct ServiceArgumentsTests {
-    private func parse(_ words: [String]) throws -> ParsedArguments {
-        let syntax = ProgramSyntax(
-            "raftd", "", explanation: "", flags: ServiceOptions.flags,
-            trailingArguments: .init("COMMAND ARG...", ""), sections: [], examples: [])
-        guard case .run(let arguments) = try syntax.parse(words) else {
-            throw UsageError("these arguments start no service")
-        }
-        return arguments
-    }
-
     @Test("the digest of a service depends on its options, but not on their spelling")
     func digest() throws {
         func digest(_ line: String) throws -> String {

@@ -20,6 +20,7 @@ struct StartCausesTests {
             (["app": ["WantedBy": "umbrella"]], []),
             (["app": ["WantedBy": "umbrella"], "umbrella": ["WantedBy": "boot"]], ["umbrella"]),
             (["app": ["TriggeredBy": "socket"], "socket": ["WantedBy": "boot"]], ["socket"]),
+            (["app": ["WantedBy": "a"], "a": ["WantedBy": "b"], "b": ["WantedBy": "a"]], []),
             (["app": ["BoundBy": "helper"], "helper": ["RequiredBy": "app"]], []),
         ]
         for (units, expected) in cases {

@@ -53,4 +53,16 @@ struct UnitSettingsTests {
         ])
         #expect((rules.reasonToRejectUnit(serviceUnits: []) == nil) == (statuses.count == 1))
     }
+
+    @Test("the longest stop has one timeout for each stop command, and one for the stop signal")
+    func longestStop() {
+        let commands: Settings = ["ExecStop": [[], []], "ExecStopPost": [[]]]
+        let cases: [(Settings, seconds: Int)] = [
+            (commands + ["TimeoutStopUSec": 5_000_000], 20),
+            (["TimeoutStopUSec": .number(.max)], 86_400),
+        ]
+        for (settings, seconds) in cases {
+            #expect(unitSettings(settings).longestStop == .seconds(seconds))
+        }
+    }
 }

@@ -69,6 +69,19 @@ struct UnitWarningsTests {
         docker("docker start -a web", "run on every machine: docker update --restart no web"),
         docker("docker start -a web | ExecStartPre=docker create --name web app"),
         docker("docker start -a web | ExecStartPre=docker update --restart no web"),
+        docker(
+            "docker start -a web | ExecStartPre=docker create --name db app", "existing container"),
+        docker("sh -c 'exec docker run --restart always'", always),
+        docker("sh -c 'A=al; exec docker run --restart ${A}ways app'", always),
+        docker("docker run --restart=$A:3 app | Environment=A=on-failure", "policy on-failure:3"),
+        docker("sh -c 'docker run --restart=\"al\"ways -d app'", always, "directly or with exec"),
+        docker(
+            "sh /srv/start", files: ["/srv/start": "exec docker run --restart always a"], always),
+        docker(
+            "/srv/start", files: ["/srv/start": "#!/usr/bin/perl\ndocker run --restart always a"]),
+        docker("bash -c 'docker run -d app; sleep 1'", "directly or with exec"),
+        docker("sudo sh -c 'exec docker run app'", "directly or with exec"),
+        docker("/srv/start", files: ["/srv/start": "#!/bin/sh\ndocker run app"], "or with exec"),
     ]
 
     private static let composeFiles: [Case] = [
@@ -86,6 +99,16 @@ struct UnitWarningsTests {
         docker(
             "docker compose up", files: ["/srv/compose.yml": "restart: 'no'\n# restart: always"]),
         docker("docker compose up", files: ["/srv/compose.yml": "db:\n  restart: true"]),
+        docker("docker compose run app", files: ["/srv/compose.yml": "restart: always"]),
+        docker(
+            "docker compose up",
+            files: ["/srv/compose.yaml": "", "/srv/docker-compose.yml": "restart: always"]),
+        docker(
+            "docker compose --project-directory /opt up",
+            files: ["/opt/compose.yml": "restart: always"], "/opt/compose.yml gives"),
+        docker(
+            "docker compose -f gone.yml -f a.yml up", files: ["/srv/a.yml": "restart: always"],
+            "/srv/a.yml gives"),
         docker("docker compose up", "if the Compose file of app.service sets a restart policy"),
         docker("docker compose up", files: ["/srv/compose.yml": "restart: ${R}"], "if the Compose"),
         docker("docker compose up", files: ["/srv/compose.yml": "include:"], "if the Compose"),
@@ -96,6 +119,14 @@ struct UnitWarningsTests {
         unit("ExecStart=server | Requires=srv-data.mount", "asks for srv-data.mount"),
         unit("ExecStart=docker run --name web app", "ExecStop= that runs docker stop web"),
         unit("ExecStart=docker run app", "Give the container a --name"),
+        unit("ExecStartPre=docker create --name web app | ExecStart=server"),
+        unit("ExecStartPre=docker run -d --name web app | ExecStart=server", "docker stop web"),
+        unit(
+            "ExecStart=bash -c 'docker run -d --name db db; docker run --name web app'", "stop web"),
+        unit(
+            "\(oneshot) | ExecStart=docker run -d app | ExecStop=stop",
+            flags: "--check-command true",
+            "starts a container outside"),
         unit("ExecStart=docker compose up", "restart policy", "runs docker compose down"),
         unit("ExecStart=docker run app", flags: "--cleanup /srv/docker-rm"),
         unit(
@@ -146,6 +177,8 @@ struct UnitWarningsTests {
                 "app": "ExecStart=a | RequiredBy=b.service backup.service | BoundBy=c.service",
                 "b": "", "c": "", "backup": "Type=oneshot",
             ], expected: ["the flags --unit app.service --unit b.service --unit c.service"]),
+        Case(units: ["app": "ExecStart=a | BoundBy=b.service", "b": ""], expected: ["start it."]),
+        Case(units: ["app": "ExecStart=a | Requires=db.service", "db": ""], expected: []),
     ]
 
     /// Returns a case with the units `a`, `b` and `c`, in which `b` starts after `a`.
@@ -160,6 +193,7 @@ struct UnitWarningsTests {
 
     private static let orders: [Case] = [
         order(c: "After=network.target", warns: true),
+        order(c: "After=srv.mount", others: ["srv.mount": "After=srv.mount"], warns: true),
         order(c: "After=a.service", warns: false),
         order(c: "Before=b.service", warns: false),
         order(c: "After=srv.mount", others: ["srv.mount": "After=b.service"], warns: false),
@@ -175,22 +209,13 @@ struct UnitWarningsTests {
             let settings = machine.units[unit] ?? UnitName(unit).flatMap { machine.units[$0.stem] }
             return settings.map(Self.properties) ?? .list([])
         }
-        let options = try Self.options(machine.flags)
+        let options = try ServiceOptions(parse(Self.words(machine.flags)))
         let warnings = UnitWarnings(
             units: options.units.map { UnitSettings($0, properties($0.description)) },
             options: options, properties: properties, readFile: { machine.files[$0] }
         ).all
         try #require(warnings.count == machine.expected.count, "\(warnings)")
         for (warning, part) in zip(warnings, machine.expected) { #expect(warning.contains(part)) }
-    }
-
-    private static func options(_ flags: String) throws -> ServiceOptions {
-        let syntax = ProgramSyntax(
-            "raftd", "", explanation: "", flags: ServiceOptions.flags, sections: [], examples: [])
-        guard case .run(let arguments) = try syntax.parse(words(flags)) else {
-            throw UsageError("these flags start no service")
-        }
-        return try ServiceOptions(arguments)
     }
 
     /// Converts settings to the form in which systemd reports them.
