@@ -55,4 +55,19 @@ struct UnitFileTests {
         try machine.dropRoot()
         #expect(try unit(root).hiddenGateWarning == nil)
     }
+
+    @Test("another unit may provide the target of a link in /usr/sbin, but cannot repair a package")
+    func packagedProgram() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine(emptying: ["/usr/sbin"])
+            try machine.shell("cd /usr/sbin; touch plain; ln -s /srv/app link")
+            for (program, isCertain) in [("/usr/sbin/plain", true), ("/usr/sbin/link", false)] {
+                let app = try unit([
+                    "ExecStart": command(program), "Wants": ["deploy.service"], "User": "",
+                ])
+                let prediction = StartPrediction([app])
+                #expect((isCertain ? prediction.blockers : prediction.doubts).count == 1)
+            }
+        }
+    }
 }

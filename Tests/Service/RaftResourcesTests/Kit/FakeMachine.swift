@@ -29,13 +29,13 @@ struct FakeMachine {
     /// Stands for a process that has ended, and that its parent has not reaped.
     static let zombie = "(zombie)"
 
-    init() throws {
+    init(emptying others: [String] = []) throws {
         guard ExitTest.current != nil else { throw ResourceError("this needs an exit test") }
         let (newMounts, newNetwork): (CInt, CInt) = (0x2_0000, 0x4000_0000)
         let recursivelyPrivate: UInt = 0x4_4000
         try Self.check("unshare", unshare(newMounts | newNetwork))
         try Self.check("mount /", unsafe mount("none", "/", nil, recursivelyPrivate, nil))
-        for directory in ["/proc", "/run", "/srv", "/sys"] {
+        for directory in ["/proc", "/run", "/srv", "/sys"] + others {
             try Self.check(directory, unsafe mount("tmpfs", directory, "tmpfs", 0, "mode=755"))
         }
         try write("/run/systemd/system/.keep")
