@@ -67,6 +67,18 @@ struct SupervisorTests {
         #expect(next(.ready) == [self.next], "another guard has done it")
     }
 
+    @Test("a replacement guard gets 5 s to become ready, and 10 s more if it has to clean up first")
+    func slowCleanup() {
+        for (hasCleanup, limit): (Bool, UInt64) in [(false, 5_005), (true, 15_005)] {
+            var supervisor = supervisor(start, hasCleanup: hasCleanup)
+            for input in [.guardLost, .leftoversGone, .clockAdvanced] as [Input] {
+                _ = supervisor.handle(input, at: instant(5))
+            }
+            #expect(supervisor.handle(.clockAdvanced, at: instant(limit - 1)) == [])
+            #expect(supervisor.handle(.clockAdvanced, at: instant(limit)).first == .killGuard)
+        }
+    }
+
     @Test("shutdown waits up to two seconds for a replacement guard's cleanup")
     func cleansUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)

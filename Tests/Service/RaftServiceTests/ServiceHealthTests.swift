@@ -49,6 +49,24 @@ struct ServiceHealthTests {
         #expect(tracker.health.failure == .init(.run, in: Term(5)))
     }
 
+    @Test("only time in which the service runs erases a failure, and not a slow start or stop")
+    func slowStartOrStop() {
+        let started = GuardReport.started(Term(5), process: 900)
+        let cases: [([GuardReport], keepsFailure: Bool)] = [
+            ([started], false), ([], true), ([started, .activating(Term(5))], true),
+            ([started, .cleaning(Term(5))], true),
+        ]
+        for (reports, keepsFailure) in cases {
+            var rig = Rig.running()
+            rig.take(.commandEnded(1, .itself))
+            rig.leadOn(for: .milliseconds(200))
+            for report in reports { rig.take(.guardReport(report)) }
+            rig.leadOn(for: .seconds(6))
+            let failure = rig.state()?.command?.health.failure
+            #expect(failure == (keepsFailure ? .init(.run, in: Term(5)) : nil), "\(reports)")
+        }
+    }
+
     @Test("an exit with status 0 is a failed run, but a lost lease is not")
     func failedRuns() {
         for (end, count) in [

@@ -57,4 +57,18 @@ import Testing
         #expect(rig.state()?.command?.state == .stopping)
         #expect(rig.state()?.command?.failing == .stuck)
     }
+
+    @Test("a peer that still leads reports its unit as stuck if ExecStop= outlasts the run's lease")
+    func stopOutlastsLease() throws {
+        var rig = leader()
+        // The followers reply so late that the guard has already begun to stop the unit.
+        let lease = try #require(rig.server.node.lease(at: rig.now))
+        rig.pass(lease - .milliseconds(10))
+        rig.replyAsPeers()
+        // The unit gets 1 s after the kill, and the cleanup gets 10 s.
+        rig.leadOn(for: .milliseconds(10_500))
+        #expect(rig.server.node.isLeader && rig.state()?.command?.health.blocker == nil)
+        rig.leadOn(for: .seconds(1))
+        #expect(rig.state()?.command?.health.blocker == .stuck)
+    }
 }
