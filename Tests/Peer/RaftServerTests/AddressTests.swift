@@ -33,8 +33,11 @@ struct AddressTests {
         start(&rig)
         rig.heartbeat(from: 2)
         #expect(rig.server.node.leader == nil)
-        rig.run(for: .seconds(1))
-        #expect(rig.metric("raft_datagrams_unsent_total", ",reason=\"unknown_address\"") != "0")
+        var recipients: Set<UInt64> = []
+        rig.run(for: .seconds(1)) { recipients.formUnion($0.sent.map(\.to)) }
+        #expect(recipients == [3])
+        let unsent = rig.metric("raft_datagrams_unsent_total", ",reason=\"unknown_address\"")
+        #expect(unsent.flatMap { Int($0) } ?? 0 > 0)
         rig.take(.resolved(NodeID(2), [Rig.endpoint(2)]))
         #expect(
             rig.messages(of: "nameResolved")

@@ -147,15 +147,22 @@ final class InspectionTests {
         }
         let whole = SimulatedDisk()
         var generator = SplitMix64(seed: 1)
+        var outcomes: Set<String> = []
         for call in try lose(whole)..<whole.calls.count {
             let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), seed: generator.next())
             _ = try lose(disk)
             for cut in powerCuts(of: disk.image, limit: 4, &generator) {
-                guard let memory = try? SimulatedDisk(cut).readBack() else { continue }
-                #expect(
-                    memory == (cut.find("\(path)/identity") == nil ? SavedState() : Self.before))
+                let hasIdentity = cut.find("\(path)/identity") != nil
+                do {
+                    let memory = try SimulatedDisk(cut).readBack()
+                    #expect(memory == (hasIdentity ? Self.before : SavedState()))
+                    outcomes.insert(hasIdentity ? "restored" : "empty")
+                } catch StorageError.damaged(_, _, .missing) {
+                    outcomes.insert("refused")
+                }
             }
         }
+        #expect(outcomes == ["empty", "refused", "restored"])
     }
 
     @Test("a deleted data directory is recreated and locked again, including its peers file")

@@ -90,17 +90,12 @@ extension PeerSocketsTests {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let second = try #require(
             SocketAddress(host: "127.0.0.2", port: common.localAddress.port))
+        let first = common.localAddress
         var sockets = PeerSockets(common, and: [second])
-        _ = sockets.send(datagram(to: other.localAddress))
+        #expect(try origin(of: &sockets) == first)
         #expect(other.send([3], to: second) == .sent)
         _ = try sources(&sockets, atMost: 1)
-        _ = sockets.send(datagram(to: other.localAddress))
-        for address in [second.withPort(second.port), second] {
-            _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
-            let source = try other.receive(maximumBytes: 9)?.source
-            if source == address { return }
-        }
-        Issue.record("the peer still hears the address that it does not know")
+        #expect(try origin(of: &sockets) == second)
     }
 
     @Test(

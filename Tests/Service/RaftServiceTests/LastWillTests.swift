@@ -140,8 +140,10 @@ struct LastWillTests {
             #expect(!order.isLeaderDead)
             // Each repeat of the order reports less remaining time.
             rig.pass(.milliseconds(20))
-            guard case .timeoutNow(let next)? = rig.sent.first?.message else { continue }
-            #expect(isLeaseReported ? try #require(next.lease) < remaining : next.lease == .zero)
+            let repeats = rig.sent.compactMap {
+                if case .timeoutNow(let next) = $0.message { next.lease } else { nil }
+            }
+            #expect(repeats == [isLeaseReported ? remaining - .milliseconds(20) : .zero])
         }
     }
 
