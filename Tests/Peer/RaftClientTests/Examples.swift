@@ -13,6 +13,15 @@ func cluster(of count: Int, on host: (Int) -> String = { _ in "127.0.0.1" }) thr
     return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
 }
 
+/// Returns the record of a settled cluster, in which each member's disk has the number of its id.
+func membershipRecord(
+    of ids: [UInt64], at address: (UInt64) -> String = { "db\($0):\(7_000 + $0)" }
+) -> MembershipRecord {
+    MembershipRecord(
+        clusterID: 7, version: .init(Term(1), 2),
+        members: ids.map { .init(NodeID($0), disk: $0, address: address($0), priority: 1) })
+}
+
 /// A short way for a test to describe how a peer responds to a state query.
 ///
 /// The last number of a case is the peer's term. For example, `.follows(1, 4)` is a follower of

@@ -121,4 +121,61 @@ struct BackupReaderTests {
             #expect(message?.hasPrefix("f: the file is cut: it has 2 of the 3 keys") == true)
         }
     }
+
+    /// Returns the numbered lines of a file, and marks one that lacks its line ending with a `!`.
+    private func lines(of bytes: [UInt8], by step: Int) -> String {
+        var reader = LineReader()
+        let chunks = stride(from: 0, to: bytes.count, by: step).map {
+            Array(bytes[$0...].prefix(step))
+        }
+        do {
+            return try (chunks.map(Optional.some) + [nil]).flatMap { try reader.consume($0) }.map {
+                "\($0.number):\(String(decoding: $0.bytes, as: UTF8.self))\($0.hasTerminator ? "" : "!")"
+            }.joined(separator: " ")
+        } catch {
+            return "\(error)"
+        }
+    }
+
+    @Test("lines keep their numbers with mixed line endings, and in short or damaged files")
+    func lineNumbers() {
+        let cases: [([UInt8], String)] = [
+            (Array("a\rb\nc\r\n\n\r\rd".utf8), "1:a 2:b 3:c 7:d!"), (Array("a\n".utf8), "1:a"),
+            ([0xFF, 0xFE], ""), ([97, 0, 98, 0, 99], "1:ab\u{FFFD}!"),
+            ([97, 0, 0x3D, 0xD8], "1:a\u{FFFD}!"), ([0, 0, 0, 97], "utf32"),
+            ([0x1F, 0x8B], "compressed"),
+        ]
+        for (bytes, expected) in cases {
+            for step in [1, 100] { verify(lines(of: bytes, by: step), is: expected) }
+        }
+    }
+
+    @Test("a line is called cut off only if the file ends inside it")
+    func cutLines() {
+        func message(_ text: String) -> String? { problem(Array(text.utf8))?.message }
+        verify(message("{"), is: "f, line 1: the file ends in the middle of a line")
+        verify(
+            message("{\"key\":\"b\",\n"),
+            is: "f, line 1, column 12: expected a key in quotation marks")
+        verify(message(#"{"key":x}"#), is: "f, line 1, column 8: expected a JSON value")
+        verify(message(#"{"key":xxxxxx"#), is: "f, line 1, column 8: expected a JSON value")
+        verify(
+            message(#"{"key":"b","value":"1"}x"#),
+            is: "f, line 1, column 24: expected the end of the line")
+        verify(
+            message(#"{"key":"b","value":true}"#),
+            is: "f, line 1: value is true: write it in quotation marks")
+        verify(
+            message(#"{"key":"b","flags":0}"#),
+            is: """
+                f, line 1: flags shows that this is Consul's export, and its Base64 belongs \
+                in value64; convert it with jq -c '{key, value64: (.value // "")}'
+                """)
+        verify(
+            message(#"{"key":"b","flags":0,"value":7}"#),
+            is: "f, line 1: value is a number: write it in quotation marks")
+        verify(
+            message(#"{"value":"b"}"#),
+            is: #"f, line 1: expected {"key":"…","value":"…"}, but key is missing or null"#)
+    }
 }

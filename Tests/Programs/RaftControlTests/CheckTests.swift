@@ -35,4 +35,26 @@ struct CheckTests {
         let advice = #"in cluster.json, set "electionTimeoutMilliseconds": [700, 1400]"#
         #expect(found == [Finding(.slowRoundTrip, [NodeID(2)], detail: advice)])
     }
+
+    @Test("raftctl check lists what it has checked, and warns of an even number or a single peer")
+    func checklist() throws {
+        try withFakePeers { peers in
+            try peers.list([1, 2])
+            verify(
+                peers.transcript("check --timeout 20s").withoutDurations,
+                is: """
+                    ✓ demo.json: cluster demo, 2 peers
+                    ✓ a leader sends a heartbeat every 100 ms; after 300 to 600 ms without one, \
+                    another is elected
+                    ✓ all peers have priority 1
+                    ✓ peer 1 at 127.0.0.1:50001 answers in T: leader in term 4
+                    ✓ peer 2 at 127.0.0.1:50002 answers in T: follower in term 4
+                    ! 2 peers survive the loss of no more peers than 1 would; use an odd number
+                    ✓ peer 1 leads term 4; 2 of 2 peers agree; the cluster cannot lose another \
+                    peer
+                    """)
+            try peers.list([1])
+            #expect(peers.transcript("check --timeout 20s").contains("! a single peer survives no"))
+        }
+    }
 }

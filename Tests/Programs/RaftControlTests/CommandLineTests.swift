@@ -172,4 +172,28 @@ struct CommandLineTests {
         let outcome = #expect(throws: CommandError.self) { try run(line) }
         #expect(outcome?.description.hasSuffix("; name the peer with \(spelling)") == true)
     }
+
+    @Test("advice repeats the options that choose the cluster and its key")
+    func advisedCommand() throws {
+        let lines = ["state", "state --cluster web", "state --config a.json --key-file a.key"]
+        verify(
+            try lines.map { try commandContext($0).raftctlForThisCluster },
+            are: """
+                raftctl
+                raftctl --config /etc/raft/web.json
+                raftctl --config a.json --key-file a.key
+                """)
+    }
+
+    @Test("a closed pipe is no error of a command, but any other failed write is")
+    func outputErrors() {
+        let results = [ErrorNumber.brokenPipe, .accessDenied].map { number in
+            let console = Console(isTerminal: false, environment: .init()) {
+                _ throws(SystemError) in
+                throw SystemError(call: "write", subject: "output", number: number)
+            }
+            return (try? console.write("a")) != nil
+        }
+        #expect(results == [true, false])
+    }
 }

@@ -143,4 +143,75 @@ extension CommandTests {
             #expect(peers.run("undrain 3 --timeout 20").error.hasPrefix("peer 3 did not answer"))
         }
     }
+
+    @Test("pause and resume go to the leader")
+    func pauseAndResume() throws {
+        try withPeers { peers in
+            peers.change { $0.leader = 2 }
+            verify(
+                peers.transcript("pause"),
+                is: """
+                    peer 2 is paused until raftctl resume.
+                    If this machine dies or is cut off, or its raftd stops, another one takes \
+                    over and starts the service. To prevent that, drain the others, and undrain \
+                    them afterwards.
+                    """)
+            verify(peers.transcript("resume"), is: "peer 2 is no longer paused.")
+            verify(
+                peers.requests,
+                are: """
+                    2: pause(true)
+                    2: pause(false)
+                    """)
+        }
+    }
+
+    @Test("raftctl transfer warns of a preferred peer, unless it prints JSON")
+    func preferredPeer() throws {
+        try withPeers { peers in
+            try peers.list([1, 2, 3], settings: #""preempt": true,"#)
+            let file = try String(contentsOfFile: peers.path, encoding: .utf8)
+            try FileUtilities.write(
+                file.replacing(#""id": 1,"#, with: #""id": 1, "priority": 2,"#), to: peers.path)
+            verify(
+                peers.transcript("transfer --to 2 --timeout 20s").withoutDurations,
+                is: """
+                    raftctl: peer 1 is preferred, so the leadership will move back to peer 1 in \
+                    about 30 s. To prevent that, run: raftctl drain 1
+                    peer 2 leads term 5; peer 1 handed over in T
+                    """)
+            verify(
+                peers.transcript("transfer --to 2 --timeout 20s"),
+                is: """
+                    raftctl: peer 1 is preferred, so the leadership will move to peer 1 in about \
+                    30 s. To prevent that, run: raftctl drain 1
+                    peer 2 leads term 5 already
+                    """)
+            verify(
+                peers.transcript("transfer --to 3 --timeout 20s --json"),
+                is: #"{"id":3,"address":"127.0.0.1:50003","term":6}"#)
+        }
+    }
+
+    @Test("a refusal does not fail a transfer if another leader has been elected meanwhile")
+    func overtakenTransfer() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.refusal = "it does not lead"
+                $0.onQuery = { state, _, query in
+                    guard query.isPrivileged else { return }
+                    state.leader = 3
+                    state.term += 1
+                }
+            }
+            verify(
+                peers.transcript("transfer --timeout 20s").withoutDurations,
+                is: "peer 3 leads term 5; peer 1 handed over in T")
+            verify(
+                peers.transcript("transfer --to 2 --timeout 20s"),
+                is: """
+                    exit 1: peer 3 leads term 6 again: the transfer failed; see raftctl state
+                    """)
+        }
+    }
 }

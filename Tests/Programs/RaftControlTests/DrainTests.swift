@@ -1,3 +1,4 @@
+import Glibc
 import Raft
 import RaftClient
 import RaftCommandLine
@@ -108,6 +109,162 @@ struct DrainTests {
             #expect(status == .done)
             let warning = "no majority without peer 2, because peer 3 is down"
             #expect(output.errorText.contains(warning) == isOneDown)
+        }
+    }
+
+    @Test("draining a follower takes one request, and does not depend on the leader's service")
+    func follower() throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change { $0.command = Self.exited(1) }
+            verify(
+                peers.transcript("drain 2 --timeout 2s"),
+                is: "peer 2 is drained; peer 1 leads term 4")
+            verify(peers.requests, are: "2: drain")
+        }
+    }
+
+    @Test("a follower that is elected just before its drain arrives is treated as the leader")
+    func lateElection() throws {
+        try withPeers(successor: Self.exited(1)) { peers in
+            peers.change {
+                $0.leader = 3
+                $0.onQuery = { state, _, query in
+                    guard query == .drain else { return }
+                    // The first request finds peer 1 elected, and the second one makes it hand over.
+                    state.leader = 1
+                    state.handsOver = state.count(of: .drain, at: 1) > 1
+                }
+            }
+            verify(
+                peers.run("drain 1 --timeout 20s").error,
+                is: """
+                    the service does not work on another machine: the service on peer 2 exited \
+                    with status 1; the drain of peer 1 was undone, and the service runs on peer 1
+                    """)
+            #expect(peers.change { $0.drained } == [3])
+        }
+    }
+
+    @Test("without --timeout, a drain watches a slow start until it fails")
+    func slowFailure() throws {
+        try withPeers(successor: Self.starting) { peers in
+            peers.change {
+                $0.onQuery = { state, _, _ in
+                    // The drain polls every 100 ms, so this is later than a --timeout would allow.
+                    if state.count(of: .state, at: 2) > 35 { state.commandOn[2] = Self.exited(1) }
+                }
+            }
+            verify(
+                peers.run("drain 1").error,
+                is: """
+                    the service does not work on another machine: the service on peer 2 exited \
+                    with status 1; the drain of peer 1 was undone, and the service runs on peer 1
+                    """)
+        }
+    }
+
+    @Test("a drain that cannot begin says why")
+    func refusals() throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change { $0.refusal = "its disk is full" }
+            verify(peers.run("drain 1 --timeout 20s").error, is: "peer 1 refuses: its disk is full")
+            peers.change {
+                $0.refusal = nil
+                $0.drained = [1, 3]
+                $0.standby = Self.broken
+            }
+            verify(
+                peers.run("drain 1 --timeout 20s").error,
+                is: """
+                    peer 1 is still drained, and the service was not moved, because no other peer \
+                    can start the service (on peer 2: no file): fix that there; if this finding \
+                    stays, test the fix with raftctl transfer --to 2
+                    """)
+            peers.change { $0.silent = [1] }
+            verify(
+                drain(peers, all: false, timeout: "100"),
+                is: """
+                    error: the service was not moved, because there is no answer from peer 1
+                    """)
+        }
+    }
+
+    @Test(
+        "drain --all succeeds only if the machine may be stopped afterwards",
+        arguments: [false, true])
+    func vacating(losesThirdPeer: Bool) throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change {
+                $0.onQuery = { state, _, query in
+                    if query == .drain, losesThirdPeer { state.fullDisks = [3] }
+                }
+            }
+            let text = drain(peers, all: true, timeout: "1s")
+            if losesThirdPeer {
+                verify(
+                    text,
+                    is: """
+                        error: peer 1 is drained, but the cluster has no majority without this \
+                        machine (peer 3: its disk takes no writes)
+                        """)
+            } else {
+                verify(text, is: "peer 1 is drained; peer 2 leads term 5")
+            }
+        }
+    }
+
+    @Test("a drain that runs out of time while the service is stopping says so")
+    func stillStopping() throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change {
+                $0.handsOver = false
+                $0.onQuery = { state, _, query in
+                    if query == .drain { state.command?.state = .stopping }
+                }
+            }
+            verify(
+                drain(peers, all: false, timeout: "1s"),
+                is: """
+                    error: peer 1 is drained, but the service is still stopping there; it moves \
+                    afterwards, and nothing brings it back if it fails: see raftctl state
+                    """)
+        }
+    }
+
+    @Test("SIGTERM lifts an unfinished drain and ends a rehearsal, and SIGHUP does neither")
+    func interruption() async {
+        await #expect(processExitsWith: .success) {
+            try DrainTests().withPeers(successor: DrainTests.starting) { peers in
+                peers.change {
+                    $0.onQuery = { state, _, query in
+                        if query == .drain { kill(getpid(), SIGHUP) }
+                        if state.leader == 2 { kill(getpid(), SIGTERM) }
+                    }
+                }
+                func error(of line: String, _ command: Command) -> String {
+                    do {
+                        var context = try peers.context(line, on: CapturedOutput())
+                        context.console.signals = TerminationSignals()
+                        return "\(try command.run(context))"
+                    } catch {
+                        return "\(error)".replacing(peers.path, with: "demo.json")
+                    }
+                }
+                verify(
+                    error(of: "drain 1 --timeout 20s", .drain),
+                    is: """
+                        the command was interrupted; the drain of peer 1 was undone; to move the \
+                        service back, run: raftctl --config demo.json transfer --to 1
+                        """)
+                #expect(peers.change { $0.drained } == [3])
+                peers.change { $0.leader = 1 }
+                verify(
+                    error(of: "drain 1 --timeout 20s", .drain),
+                    is: "nothing was drained, because the command was interrupted")
+                verify(
+                    error(of: "rehearse --yes --timeout 20s", .rehearse),
+                    is: "nothing was rehearsed, because the command was interrupted")
+            }
         }
     }
 }

@@ -2,6 +2,7 @@ import RaftCommandLine
 import Foundation
 import RaftPOSIX
 import Raft
+import RaftConfiguration
 import RaftStore
 import RaftWire
 import Synchronization
@@ -58,6 +59,16 @@ final class FakePeers: Sendable {
         var lostReplies = 0
         /// Whether all replies to changes are lost.
         var losesRepliesToChanges = false
+        /// The membership record, without which the peers ignore queries for the members.
+        var record: MembershipRecord?
+        /// The cluster file that the peers have loaded, which they report along with `record`.
+        var file: ConfigurationDigest?
+        /// Changes each state report before it is sent.
+        var editReport: @Sendable (inout StateReport) -> Void = { _ in }
+        /// Changes the state when a peer has received a query, and before it replies.
+        ///
+        /// This lets a test change the cluster at an exact step of a command, without timing.
+        var onQuery: @Sendable (inout State, _ peer: UInt64, Query) -> Void = { _, _, _ in }
         /// All queries so far, each with the peer that received it.
         var receivedQueries: [(peer: UInt64, query: Query)] = []
     }
@@ -66,9 +77,9 @@ final class FakePeers: Sendable {
         let id: UInt64
         let socket: UDPSocket
 
-        init(_ id: UInt64) throws {
+        init(_ id: UInt64, at address: SocketAddress) throws {
             self.id = id
-            socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            socket = try UDPSocket(boundTo: address)
         }
     }
 
@@ -79,13 +90,14 @@ final class FakePeers: Sendable {
     private let peers: [Peer]
     private let isStopped = Mutex(false)
 
-    init(_ initialState: State = State()) throws {
-        peers = try (1...3).map { try Peer($0) }
+    init(
+        _ initialState: State = State(),
+        at addresses: [SocketAddress] = Array(repeating: .loopback(.ipv4, port: 0), count: 3)
+    ) throws {
+        peers = try zip(1..., addresses).map { try Peer($0, at: $1) }
         self.state = Mutex(initialState)
         path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
-        let list = peers.map { #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"# }
-        try FileUtilities.write(
-            #"{ "cluster": "demo", "peers": [\#(list.joined(separator: ", "))] }"#, to: path)
+        try list(peers.map(\.id))
         Thread.detachNewThread { [self] in replyUntilStopped() }
     }
 
@@ -103,6 +115,34 @@ final class FakePeers: Sendable {
     /// The queries that a peer has received so far.
     func queries(receivedBy peer: UInt64) -> [Query] {
         change { state in state.receivedQueries.filter { $0.peer == peer }.map(\.query) }
+    }
+
+    /// The control requests that the peers have received so far, such as `1: drain`.
+    var requests: [String] {
+        change { state in
+            state.receivedQueries.filter(\.query.isPrivileged).map { "\($0.peer): \($0.query)" }
+        }
+    }
+
+    /// Rewrites the cluster file so that it lists only these peers, and has further settings.
+    func list(_ ids: [UInt64], settings: String = "") throws {
+        let list = peers.filter { ids.contains($0.id) }.map {
+            #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"#
+        }
+        try FileUtilities.write(
+            #"{ "cluster": "demo", \#(settings) "peers": [\#(list.joined(separator: ", "))] }"#,
+            to: path)
+    }
+
+    /// Makes these peers the members, and lets all peers load the present cluster file.
+    func setMembers(_ ids: [UInt64]) throws {
+        let file = try ClusterConfiguration.load(path).digest
+        let addresses = peers.map { "\($0.socket.localAddress)" }
+        let record = membershipRecord(of: ids) { addresses[Int($0) - 1] }
+        change {
+            $0.record = record
+            $0.file = file
+        }
     }
 
     /// Identifies a client's request, so that a retransmission can be recognized.
@@ -146,10 +186,14 @@ extension FakePeers.State {
     mutating func reply(to query: Query, of peer: UInt64) -> Reply? {
         guard !isCutOff else { return nil }
         receivedQueries.append((peer, query))
+        let react = onQuery
+        react(&self, peer, query)
         guard !silent.contains(peer) else { return nil }
         switch query {
         case .state, .paths, .lease:
-            return .state(report(of: peer, includesLeaseDuration: query == .lease))
+            var report = report(of: peer, includesLeaseDuration: query == .lease)
+            editReport(&report)
+            return .state(report)
         case .transfer where !transferRefusals.isEmpty:
             return .transfer(
                 ControlReply(
@@ -165,7 +209,8 @@ extension FakePeers.State {
         case .pause: return .pause(change { _ in })
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
         case .vouch, .vouchForFile: return .vouch(change { _ in })
-        case .members, .recover: return nil
+        case .members(let offset): return membersPage(of: peer, from: offset).map(Reply.members)
+        case .recover: return .recover(change { $0.leader = peer })
         case .leaderChanges:
             return .leaderChanges(LeaderChangePage(changes: [lastChange], hasMore: false))
         case .metrics:
@@ -173,6 +218,25 @@ extension FakePeers.State {
             return .metrics(MetricsPage(text: text, next: nil))
         case .store(let datagram): return store(datagram, at: peer)
         }
+    }
+
+    /// How often a peer has received a query, including the one that it is about to answer.
+    func count(of query: Query, at peer: UInt64) -> Int {
+        receivedQueries.count { $0.peer == peer && $0.query == query }
+    }
+
+    private func digest(of peer: UInt64) -> ConfigurationDigest? {
+        var digest = file
+        digest?.membershipHeader = record.map {
+            MembershipHeader(disk: peer, clusterID: $0.clusterID, version: $0.version)
+        }
+        return digest
+    }
+
+    private func membersPage(of peer: UInt64, from offset: Int?) -> MembersPage? {
+        guard let record, let digest = digest(of: peer) else { return nil }
+        guard let offset else { return .first(digest, waitingFor: nil, nil) }
+        return .piece(PayloadPiece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes))
     }
 
     /// Replies to a store request that fits into one datagram, as the leader of a single-peer
@@ -201,6 +265,8 @@ extension FakePeers.State {
         report.isDrained = drained.contains(peer)
         report.isDiskFull = fullDisks.contains(peer)
         report.version = version
+        report.configuration = digest(of: peer)
+        report.members = record?.ids ?? []
         report.command = standby
         report.catchUp = leader == peer ? nil : catchUp
         guard leader == peer else { return report }
@@ -231,6 +297,13 @@ extension FakePeers.State {
     }
 }
 
+/// Runs a test against new fake peers, and stops them afterwards.
+func withFakePeers(_ state: FakePeers.State = .init(), _ body: (FakePeers) throws -> Void) throws {
+    let peers = try FakePeers(state)
+    defer { peers.stop() }
+    try body(peers)
+}
+
 /// The output and the exit status of a `raftctl` command.
 struct Outcome: Equatable {
     /// The standard output.
@@ -253,6 +326,15 @@ extension FakePeers {
             let status = error is UsageError ? .usage : RaftPOSIX.ExitStatus(error)
             return Outcome(text: output.text, status: status, error: "\(error)")
         }
+    }
+
+    /// Runs a command line, and returns what its user sees, without what differs between runs.
+    func transcript(_ line: String) -> String {
+        var text = RaftControlTests.transcript(of: words(line)).replacing(path, with: "demo.json")
+        for peer in peers {
+            text = text.replacing("\(peer.socket.localAddress)", with: "127.0.0.1:5000\(peer.id)")
+        }
+        return text
     }
 
     func context(_ line: String, on output: CapturedOutput) throws -> CommandContext {

@@ -120,4 +120,19 @@ struct ImportTests {
         #expect(try StoreImport(lines: entries).write(to: local) == 4)
         #expect(local.store.keys() == entries.map(\.key))
     }
+
+    @Test("an import does not overwrite a value that another client has written meanwhile")
+    func concurrentConflict() throws {
+        let local = LocalStore()
+        let entries = try entries(0..<1)
+        local.concurrentChanges = [.put(entries[0].key, value: [1])]
+        let problem = #expect(throws: StoreProblem.self) {
+            try StoreImport(lines: entries).write(to: local)
+        }
+        verify(
+            problem?.message,
+            is: """
+                the key "k0" has another value; replace it with --overwrite, or leave it out
+                """)
+    }
 }

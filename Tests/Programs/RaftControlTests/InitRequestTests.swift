@@ -177,4 +177,15 @@ struct InitRequestTests {
             start(.init(state: .idle, timeInState: .zero, exits: 1, lastStatus: 3))
                 == .failed("exited with status 3"))
     }
+
+    @Test("raftctl init names the first floating address that makes a check the leader's")
+    func checkScopeReason() throws {
+        let addresses = "--floating-ip 10.0.1.7 --floating-ip 10.0.1.8 --floating-ip 10.0.1.9"
+        let request = try initRequest("web db1 \(addresses) --check-command 10.0.1.8,10.0.1.9")
+        verify(
+            request.service.healthCheckScopeNotice,
+            is:
+                "Only the leader runs the health check (--check-on leader), because it names 10.0.1.8."
+        )
+    }
 }

@@ -1,6 +1,7 @@
 import Raft
 import RaftPOSIX
 import RaftWire
+import RaftClient
 import Testing
 
 @testable import RaftControl
@@ -208,5 +209,42 @@ struct InvitationTests {
         outcome.isServiceOutdated = false
         outcome.isOverridden = true
         #expect(!outcome.summaryLines.contains { $0.contains("restart") })
+    }
+
+    @Test(
+        "raftctl leave trusts the peers' newer list of members, and counts the silent ones as gone")
+    func leavingWithView() throws {
+        func advice(_ installed: InstalledClusterState, _ view: ClusterView) -> String {
+            String(installed.adviceAfterLeaving(view).prefix { $0 != "." })
+        }
+        let removed = try servingView { for index in 0...2 { $0[index].members.removeFirst() } }
+        verify(
+            advice(member(), removed), is: "It was not a member, so the other machines need nothing"
+        )
+        verify(
+            advice(member(), removed.withModifiedReports { $0.isChangingMembers = true }),
+            is: "It still counts as a member")
+        var current = member()
+        current.record?.version = .init(Term(4), 1)
+        verify(advice(current, removed), is: "It still counts as a member")
+        current.record = nil
+        verify(
+            advice(current, removed),
+            is: """
+                If the cluster file on the other machines lists this machine, remove it there
+                """)
+        verify(
+            advice(current, try view([.leads(4), .follows(1, 4), .follows(1, 4)])),
+            is: "It still counts as a member")
+        verify(
+            member().adviceAfterLeaving(try view([.leads(4), .follows(1, 4), .nothing])),
+            is: """
+                Without it, the cluster has no majority, so the service stops. On another \
+                machine, run raftctl update web with the machines that stay, and then raftctl \
+                --cluster web recover --gone 1,3.
+                """)
+        verify(
+            advice(member(), try view([.leads(4), .nothing, .nothing])),
+            is: "It still counts as a member, and no other one answers")
     }
 }

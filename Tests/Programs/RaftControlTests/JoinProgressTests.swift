@@ -115,4 +115,38 @@ struct JoinProgressTests {
             machines.replacingIDs(in: "peer 2 has refused its new file: peer 3 runs there")
                 == "db2 has refused its new file: peer 3 runs there")
     }
+
+    @Test("raftctl join tells a peer that only needs time from one that needs the operator")
+    func readiness() throws {
+        let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3], outdated: 3)
+        func lines(_ change: (inout [StateReport]) -> Void) throws -> [String] {
+            progress.readinessMessages(try servingView(of: 3, change).verdict)
+        }
+        let wider = try cluster(of: 4).digest
+        verify(try lines { $0[2].configuration = wider }, are: invitation)
+        verify(
+            try lines { $0[1].configuration = wider },
+            are: """
+                The cluster waits: peer 2 has a different list of peers than this machine's \
+                cluster.json: after raftctl update, invite every machine; otherwise copy the \
+                newer file to every machine, and reload.
+                """)
+        verify(
+            try lines { $0[2].mayVote = false },
+            are: """
+                The cluster is getting ready. To wait for it: raftctl --cluster web wait \
+                --ready
+                """)
+        verify(
+            try lines { $0[0].commitIndex = LogIndex(3) },
+            are: """
+                The cluster is getting ready. To wait for it: raftctl --cluster web wait \
+                --ready
+                """)
+        verify(
+            try lines {
+                $0[1].mayVote = false
+                $0[2].isDiskFull = true
+            }, are: "The cluster waits: the disk of peer 3 is full: make some room.")
+    }
 }

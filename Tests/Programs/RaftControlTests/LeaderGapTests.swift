@@ -160,4 +160,15 @@ struct LeaderGapTests {
         #expect(
             cells(leader, history(of: 3, end: 1_100, "silent", next: 5_000)) == ["4.0 s", "4.0 s"])
     }
+
+    @Test("a lower bound of less than a second is not reported as the leaderless gap")
+    func tinyLowerBound() {
+        let successor = ReportedLeaderChanges(
+            peer: NodeID(2),
+            changes: [.init(term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(6_000))])
+        verify(gap(history(of: 1, end: 5_001, "lostQuorum", next: 6_001), successor), is: "unknown")
+        verify(
+            gap(history(of: 1, end: 5_000, "lostQuorum", next: 6_001), successor),
+            is: "1000 atLeast")
+    }
 }

@@ -328,6 +328,41 @@ struct LeaderTimelineTests {
     func durations(_ milliseconds: Int, _ words: String) {
         #expect(Duration.milliseconds(milliseconds).inWords == words)
     }
+
+    @Test("a leader's own report decides when it began, and any report adds its cause or service")
+    func ownReport() throws {
+        let own = ReportedLeaderChanges(
+            peer: NodeID(1),
+            changes: [
+                .init(
+                    term: Term(1), leader: NodeID(1), cause: "handover", at: eventTime(300),
+                    serviceStartTime: eventTime(400),
+                    gaps: [.init(.lease, from: .seconds(1), until: .seconds(2))],
+                    hasLeaderGivenWay: true)
+            ])
+        func other(_ peer: UInt64, at time: UInt64) -> ReportedLeaderChanges {
+            let change = ReportedLeaderChanges.Change(
+                term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(time))
+            return ReportedLeaderChanges(peer: NodeID(peer), changes: [change])
+        }
+        let followers = [other(2, at: 200), other(3, at: 100)]
+        verify(
+            tableText(followers, at: 5_000).lastLine, is: "100       1       1    4.9 s           -"
+        )
+        for histories in [followers + [own], [own] + followers] {
+            let timeline = LeaderTimeline(histories)
+            #expect(timeline.hasService && timeline.tenures.map(\.cause) == ["handover"])
+            verify(
+                tableText(histories, at: 5_000),
+                is: """
+                    SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY
+                    300       1       1    4.7 s           -            -  the leader could not \
+                    reach a majority in time, and gave way
+                    1300      1       1                             1.0 s  a lapsed lease ended \
+                    the service
+                    """)
+        }
+    }
 }
 
 func eventTime(_ milliseconds: UInt64) -> EventTime { EventTime(instant(milliseconds)) }

@@ -208,4 +208,108 @@ struct MultiClusterTests {
         #expect(harness.text(mail).contains("event: state"))
         #expect(!harness.text(beat).contains("event: "))
     }
+
+    @Test("with --all, a command covers each cluster, and fails if one of them does")
+    func commands() throws {
+        try withFakePeers { peers in
+            let file = try String(contentsOfFile: peers.path, encoding: .utf8)
+            try withDirectory(["demo.json": file]) { path in
+                func run(_ line: String) -> String {
+                    let words = "\(line) --all --timeout 20s --config \(path)".split(separator: " ")
+                    return transcript(of: words.map(String.init))
+                }
+                verify(
+                    run("state"),
+                    is: """
+                        SERVICE  peer 1  peer 2    peer 3
+                        demo     leader  follower  follower
+                        """)
+                verify(
+                    run("check"),
+                    is: """
+                        ✓ demo: peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more \
+                        peer
+                        ✓ names, ports and priorities fit together
+                        """)
+                verify(
+                    run("check --json"),
+                    is: "exit 64: check --json covers only one cluster: use --cluster")
+                verify(run("metrics --here 2").lastLine, is: #"raft_term{peer="2"} 4"#)
+                verify(run("drain 2"), is: "demo: peer 2 is drained; peer 1 leads term 4")
+                verify(run("undrain"), is: "demo: peers 1, 2 and 3 may lead")
+                #expect(peers.change { $0.drained } == [])
+                peers.change { $0.leader = nil }
+                verify(run("state").lastLine, is: "exit 1")
+                verify(run("check").lastLine, is: "exit 1")
+            }
+        }
+    }
+
+    @Test("the start page waits for all clusters, and counts the ones that need attention")
+    func startPage() throws {
+        let clusters = try ["mail", "web"].map {
+            ClusterDirectory.LoadedCluster(name: $0, path: $0, configuration: try cluster(of: 3))
+        }
+        func headline(_ second: ClusterView?, problems: [String] = []) throws -> String? {
+            var page = StartPage(clusters, problems: problems)
+            page.storeQueryResults(.init(view: try servingView()), forClusterAt: 0)
+            page.storeQueryResults(.init(view: second), forClusterAt: 1)
+            guard let response = page.response(for: "/", at: instant(0)) else { return nil }
+            var harness = try WebHarness()
+            let number = harness.request("/")
+            harness.handler.server.respond(response, to: number, at: .zero)
+            return harness.text(number).firstMatch(
+                of: /id="headline" data-tone="(\w+)"><h1>(.*)<\/h1>/
+            )
+            .map { "\($0.1): \($0.2)" }
+        }
+        verify(try headline(nil), is: "nil")
+        verify(try headline(servingView()), is: "good: All is well with 2 services")
+        verify(
+            try headline(servingView { $0[1].isDrained = true }),
+            is: "warning: Look at 1 of 2 services")
+        verify(
+            try headline(servingView { $0[0].command?.state = .cannotStart }),
+            is: "bad: Look at 1 of 2 services")
+        verify(
+            try headline(servingView(), problems: ["broken"]), is: "bad: Look at 1 of 3 services")
+    }
+
+    @Test("the start page keeps a result only while a request is waiting for it")
+    func startPageQueries() throws {
+        let entry = ClusterDirectory.LoadedCluster(
+            name: "a", path: "a", configuration: try cluster(of: 3))
+        func needs(_ path: String, after waiting: String) throws -> String {
+            var page = StartPage([entry], problems: [])
+            page.storeQueryResults(.init(view: try servingView(), metrics: ""), forClusterAt: 0)
+            page.discardResults(exceptFor: [waiting])
+            return page.neededQueries(forClusterAt: 0, paths: [path]).map { "\($0)" }.joined()
+        }
+        verify(try needs("/", after: "/state") + needs("/state", after: "/"), is: "")
+        verify(try needs("/metrics", after: "/metrics") + needs("/a", after: "/a"), is: "")
+        verify(try needs("/", after: "/metrics"), is: "state")
+        verify(try needs("/state", after: "/metrics"), is: "state")
+        verify(try needs("/metrics", after: "/"), is: "metrics")
+    }
+
+    @Test("a pile-up of two services is only a warning, and a witness takes none")
+    func smallPiles() throws {
+        verify(
+            try findings(priorities: "321", "321"),
+            are: """
+                ! if db1 fails, the priorities let 2 of 2 services pile up on db2 (s0, s1)
+                ! if db2 fails, the priorities let 2 of 2 services pile up on db1 (s0, s1)
+                ! if db3 fails, the priorities let 2 of 2 services pile up on db1 (s0, s1)
+                """)
+        verify(
+            try findings(priorities: "321", "321", "321"),
+            are: """
+                ✗ if db1 fails, the priorities let 3 of 3 services pile up on db2 (s0, s1, s2)
+                ✗ if db2 fails, the priorities let 3 of 3 services pile up on db1 (s0, s1, s2)
+                ✗ if db3 fails, the priorities let 3 of 3 services pile up on db1 (s0, s1, s2)
+                """)
+        verify(
+            try findings(priorities: "110", "110", "011"),
+            are: "! without priorities, all services may run on one machine")
+    }
 }

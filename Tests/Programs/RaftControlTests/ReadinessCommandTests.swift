@@ -141,4 +141,97 @@ struct ReadinessCommandTests {
                     "\nraft_healthy{cluster=\"demo\"} 0\n"))
         }
     }
+
+    @Test("wait --ready looks twice, and names everything that is missing")
+    func secondLook() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.onQuery = { state, _, _ in
+                    guard state.count(of: .paths, at: 1) > 1 else { return }
+                    state.fullDisks = [1]
+                    state.command = CommandReport(state: .idle, timeInState: .zero)
+                }
+            }
+            verify(
+                peers.transcript("wait --ready --timeout 1s"),
+                is: """
+                    raftctl: the disk of peer 1 is full: make some room
+                    exit 1: not ready after 1.0 s: the service does not run on peer 1 at present: \
+                    if that lasts, see the journal there
+                    """)
+        }
+    }
+
+    @Test("wait --ready goes on waiting if its second look finds a problem that passes")
+    func passingProblem() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.onQuery = { state, _, _ in
+                    state.fullDisks =
+                        [1, 2, 4, 5].contains(state.count(of: .paths, at: 1)) ? [1] : []
+                }
+            }
+            verify(
+                peers.transcript("wait --ready --json"),
+                is: #"{"id":1,"address":"127.0.0.1:50001","term":4}"#)
+        }
+    }
+
+    @Test("check and metrics stop polling as soon as all is well", arguments: ["check", "metrics"])
+    func earlyResult(command: String) throws {
+        try withPeers { peers in
+            peers.change {
+                $0.onQuery = { state, _, _ in
+                    if state.count(of: .paths, at: 1) > 3 { state.fullDisks = [1] }
+                }
+            }
+            let outcome = peers.run("\(command) --timeout 20s")
+            #expect(outcome.status == .done)
+            #expect(!outcome.text.contains("diskFull"))
+        }
+    }
+
+    @Test("wait --here goes on waiting until the peer confirms its lease")
+    func unconfirmedLease() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.onQuery = { state, _, query in
+                    if query == .lease, state.count(of: .lease, at: 1) == 1 { state.leader = 2 }
+                }
+            }
+            verify(peers.transcript("wait --here --timeout 20s"), is: "2 127.0.0.1:50002")
+        }
+    }
+
+    @Test("wait says once that the service is slow to stop, and allows time for that")
+    func slowStop() throws {
+        let output = CapturedOutput()
+        let context = try commandContext("wait", on: output)
+        var limit = ExtendableDeadline(context, while: [.stopping])
+        func notices(_ state: CommandReport.State, _ seconds: Int, isStuck: Bool = false) throws
+            -> String
+        {
+            let view = try servingView {
+                $0[0].command = CommandReport(state: state, timeInState: .seconds(seconds))
+                $0[0].command?.failing = isStuck ? .stuck : nil
+            }
+            limit.extendIfNeeded(for: view)
+            return output.errorText
+        }
+        verify(try notices(.starting, 9), is: "")
+        verify(try notices(.stopping, 9, isStuck: true), is: "")
+        verify(try notices(.stopping, 1), is: "")
+        verify(
+            try notices(.stopping, 2),
+            is: """
+                raftctl: waiting: the service is stopping on peer 1
+
+                """)
+        verify(
+            try notices(.stopping, 3),
+            is: """
+                raftctl: waiting: the service is stopping on peer 1
+
+                """)
+    }
 }

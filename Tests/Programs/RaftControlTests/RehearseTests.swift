@@ -79,4 +79,75 @@ struct RehearseTests {
             #expect(changes(peers) == [])
         }
     }
+
+    @Test("it asks first, and visits only the named machines")
+    func consent() throws {
+        try withFakePeers { peers in
+            for answer in ["Y\n", " yes"] {
+                let output = CapturedOutput()
+                var context = try peers.context("rehearse 3 3 --timeout 20s", on: output)
+                context.console.readAnswer = { answer }
+                #expect(try Command.rehearse.run(context) == .done)
+                verify(
+                    String(output.errorText.prefix { $0 != "\n" }),
+                    is: "This moves the leadership to peer 3, and back to peer 1.")
+                verify(output.text.withoutDurations.lastLine, is: "peer 3   yes    moved in T")
+            }
+        }
+    }
+
+    @Test("it refuses a witness, a paused leader, and a cluster without a successor")
+    func impossible() throws {
+        try withService { peers in
+            let file = String(
+                decoding: try FileUtilities.read(peers.path, atMost: 999), as: UTF8.self)
+            try FileUtilities.write(
+                file.replacing(#""id": 3,"#, with: #""id": 3, "priority": 0,"#), to: peers.path)
+            verify(
+                peers.run("rehearse 3 --yes").error,
+                is: """
+                    nothing was rehearsed, because peer 3 is a witness, which never runs the \
+                    service
+                    """)
+            peers.change { $0.drained = [2] }
+            verify(
+                peers.run("rehearse --yes").error,
+                is: "nothing was rehearsed, because no other machine may take over")
+            peers.change { $0.editReport = { $0.isPaused = $0.isLeader } }
+            verify(
+                peers.run("rehearse --yes").error,
+                is: """
+                    nothing was rehearsed, because peer 1 is paused: when the work is done, run \
+                    raftctl resume there
+                    """)
+        }
+    }
+
+    @Test("it says how to go on if the service cannot return")
+    func noWayBack() throws {
+        try withService { peers in
+            peers.change {
+                $0.drained = [3]
+                $0.onQuery = { state, _, _ in if state.leader == 2 { state.drained = [1, 3] } }
+            }
+            let lines = peers.transcript("rehearse --yes --json --timeout 20s").split(
+                separator: "\n")
+            verify(
+                lines.last.map(String.init),
+                is: """
+                    exit 1: the service is not back on peer 1, because peer 1 is drained: when \
+                    the work there is done, run raftctl undrain 1; to move the service back, run: \
+                    raftctl --config demo.json transfer --to 1
+                    """)
+            verify(
+                peers.run("rehearse 3 --yes --json --timeout 20s").text,
+                is: """
+                    [
+                      {"id":3,"works":false,"reason":"peer 3 is drained: when the work there is \
+                    done, run raftctl undrain 3"}
+                    ]
+
+                    """)
+        }
+    }
 }

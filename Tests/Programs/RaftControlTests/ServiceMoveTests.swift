@@ -3,6 +3,7 @@ import RaftClient
 import RaftWire
 import Testing
 
+@testable import RaftControl
 @testable import RaftVerdict
 
 /// A cluster in simulated time whose service works on peer 1, together with a move.
@@ -13,6 +14,9 @@ private struct Stage {
     var outcome: MoveOutcome?
     var requests: [Query] = []
     var losesReplies = false
+    var narrator = MoveNarrator()
+    /// What `raftctl` has told its user about the move.
+    var narration: [String] = []
 
     init(
         _ goal: ServiceMove.Goal = .drain([NodeID(1)]), peers: Int = 3, timeout: Duration? = nil,
@@ -63,7 +67,9 @@ private struct Stage {
     mutating func run(for seconds: Double) {
         let end = now + .seconds(seconds)
         while now < end, outcome == nil {
-            switch move.step(view, at: now) {
+            let action = move.step(view, at: now)
+            narration += narrator.newLines(about: move, view)
+            switch action {
             case .wait: break
             case .finish(let result): outcome = result
             case .send(let query, let peer):
@@ -226,5 +232,44 @@ struct ServiceMoveTests {
         #expect(stage.requests.count { $0 == .stay(on: NodeID(2)) } > 3)
         stage.failOnFirstSuccessor()
         #expect(Set(stage.requests) == [.transfer(to: NodeID(2)), .transfer(to: NodeID(1))])
+    }
+
+    @Test("a successor that is first seen after the time for the election still counts")
+    func lateSuccessor() throws {
+        var stage = try Stage()
+        stage.run(for: 1)
+        stage.now = stage.now + .seconds(10)
+        stage.start(on: 2)
+        stage.prove(on: 2)
+        stage.run(for: 1)
+        #expect(stage.outcome?.ending == .proven)
+    }
+
+    @Test("each step of a move, and each failed run, is told once")
+    func narration() throws {
+        var stage = try Stage()
+        stage.change(1) { $0.command?.state = .stopping }
+        stage.run(for: 1)
+        stage.start(on: 2)
+        stage.run(for: 1)
+        stage.change(2) { $0.command?.isUnchecked = false }
+        stage.run(for: 1)
+        stage.change(2) { $0.command?.failedCheck = true }
+        stage.failOnFirstSuccessor()
+        stage.change(3) { $0.command?.lastStatus = 3 }
+        stage.fail(on: 3)
+        stage.run(for: 1)
+        verify(
+            stage.narration,
+            are: """
+                asking peer 1 to hand over
+                the service is stopping on peer 1
+                the service is starting on peer 2
+                the service runs on peer 2; waiting to see that it stays up
+                the service on peer 2 failed its check
+                the service is starting on peer 3
+                the service on peer 3 exited with status 3
+                moving the service back to peer 1
+                """)
     }
 }

@@ -289,4 +289,216 @@ struct SetupPlanTests {
         #expect(try FileUtilities.read(copy.path, atMost: 9) == Array("secret".utf8))
         #expect(try FileUtilities.names(in: directory).isEmpty)
     }
+
+    /// Returns the lines of a dry run, with short names for the paths.
+    private func preview(_ plan: SetupPlan) -> [String] {
+        plan.dryRunLines(paths).map {
+            $0.replacing("Would ", with: "").replacing("/etc/systemd/system/", with: "")
+        }
+    }
+
+    @Test("leave --undo checks again that nobody has joined, once the peer has stopped")
+    func lastCheck() throws {
+        let plan = SetupPlan.leavingAndRestoringUnits([app], isLastMember: true, on: try member())
+        #expect(isOrdered([.stopPeer, .confirmUndoIsAllowed, .disablePeer], in: plan))
+    }
+
+    @Test(
+        "undoing an init of 0.3.0, which saved no commands, starts the units that it left enabled")
+    func undoingOldInit() throws {
+        var facts = try member(among: 1)
+        facts.installedState.note = SetupProgressNote(unfinishedCommand: .founding)
+        facts.gatedUnits += ["off"].compactMap { UnitName($0) }
+        facts.bootLinks["app.service"] = plainMachine.bootLinks["app.service"]
+        facts.runningUnits = ["proxy.service"]
+        verify(
+            preview(.undoingInit(on: facts, data: .setAside)),
+            are: """
+                stop and disable raftd@web.service
+                remove app.service.d/raft-web.conf
+                remove off.service.d/raft-web.conf
+                remove raftd@web.service.d/50-raftctl.conf
+                reload systemd
+                start app.service
+                start proxy.service
+                remove /etc/raft/web.json
+                remove /etc/raft/web.key
+                move the data in /var/lib/raft/web to /var/lib/raft/web.undone
+                remove /etc/raft/web.setup
+                """)
+    }
+
+    @Test("the commands that undo init restore replaced drop-ins and addresses")
+    func undoCommands() throws {
+        var facts = plainMachine
+        facts.files[gate] = .init(text: "old", permissions: 0o640, owner: "0:7")
+        facts.addresses = [.init(cidr: "10.0.1.9/24", interface: "eth0")]
+        let plan = SetupPlan.initializingCluster(initRequest, try setup(), on: facts)
+        guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
+        verify(
+            note.undoCommands ?? [],
+            are: """
+                mkdir -p -m 755 /etc/systemd/system/app.service.d
+                mkdir -p -m 755 /etc/systemd/system/multi-user.target.wants
+                umask 77; printf %s old >/etc/systemd/system/app.service.d/raft-web.conf && \
+                chown 0:7 /etc/systemd/system/app.service.d/raft-web.conf && chmod 640 \
+                /etc/systemd/system/app.service.d/raft-web.conf
+                ln -sfn /lib/app.service \
+                /etc/systemd/system/multi-user.target.wants/app.service
+                ip address replace 10.0.1.9/24 dev eth0
+                systemctl daemon-reload
+                systemctl reset-failed app.service 2>/dev/null; systemctl start app.service
+                """)
+        #expect(isOrdered([.reloadSystemd, .releasePort, .restartPeer], in: plan))
+    }
+
+    @Test("raftctl leave links a linked unit again, and skips a unit that is gone")
+    func unitKinds() throws {
+        var facts = try member()
+        facts.unitFileKinds[app] = .linked(from: "/opt/app.service")
+        verify(
+            preview(.leaving(on: facts)),
+            are: """
+                write /etc/raft/web.setup
+                stop and disable raftd@web.service
+                stop app.service
+                disable app.service
+                link /opt/app.service again
+                reload systemd
+                remove app.service.d/raft-web.conf, unless another unit still starts \
+                app.service
+                remove raftd@web.service.d/50-raftctl.conf
+                """)
+        facts.unitFileKinds[app] = .unavailable
+        facts.configuredService = try ServiceDefinition([])
+        verify(
+            preview(.leaving(on: facts)),
+            are: """
+                stop and disable raftd@web.service
+                remove app.service.d/raft-web.conf, unless another unit still starts \
+                app.service
+                remove raftd@web.service.d/50-raftctl.conf
+                reload systemd
+                """)
+    }
+
+    @Test("a peer that becomes a witness keeps root and its unit until it restarts")
+    func witness() throws {
+        let old = try setup()
+        let new = ValidatedSetup(
+            files: old.files, configuration: old.configuration, id: old.id,
+            service: try ServiceDefinition([]), gates: old.gates, execStart: old.execStart)
+        var facts = try member()
+        facts.invocationID = "run1"
+        verify(
+            preview(.updating(to: new, on: facts)),
+            are: """
+                write /etc/raft/web.setup
+                write /etc/raft/web.key
+                write /run/systemd/system/raftd@web.service.d/60-until-restart.conf
+                write /etc/raft/web.json
+                write app.service.d/raft-web.conf
+                write raftd@web.service.d/50-raftctl.conf
+                enable raftd@web.service
+                reload systemd
+                write /run/raft/.run1.restart
+                reload raftd@web.service
+                """)
+        facts.peer?.service = new.service
+        facts.files[facts.restartMarkPath] = .init(text: "")
+        verify(
+            preview(.updating(to: new, on: facts)),
+            are: """
+                write /etc/raft/web.setup
+                write /etc/raft/web.key
+                write /etc/raft/web.json
+                write app.service.d/raft-web.conf
+                write raftd@web.service.d/50-raftctl.conf
+                enable raftd@web.service
+                reload systemd
+                stop app.service
+                remove /run/raft/.run1.restart
+                reload raftd@web.service
+                """)
+        verify(
+            SetupOutcome(installing: new, over: old.files, on: facts, nil).warnings,
+            are: "app.service is stopped, and cannot start on this witness.")
+        guard case .restoreFiles(let undo) = SetupPlan.updating(to: new, on: facts).undo else {
+            throw UsageError("no undo")
+        }
+        let mark = SetupStep.restore(facts.restartMarkPath, .init(text: ""))
+        #expect(undo.contains(mark))
+    }
+
+    @Test("the key is for root alone only if the peer runs as root now and after its restart")
+    func keyAccess() throws {
+        let new = try setup()
+        let plain = try ServiceDefinition([])
+        let peers: [MachineFacts.RunningPeer?] = [
+            nil, .init(service: new.service), .init(service: plain),
+        ]
+        let modes = peers.map { peer in
+            var facts = plainMachine
+            facts.peer = peer
+            guard
+                case .write(_, _, let mode, let group) = SetupPlan.keyFileStep(for: new, on: facts)
+            else { return "no key" }
+            return "\(group ?? "root") \(String(mode, radix: 8))"
+        }
+        verify(modes, are: "root 600\nroot 600\nraft 640")
+    }
+
+    @Test("an update counts as a change if it repairs the installation, and names what is left")
+    func repairs() throws {
+        let new = try setup()
+        func outcome(_ change: (inout MachineFacts) throws -> Void) throws -> [String] {
+            var facts = try member()
+            try change(&facts)
+            let outcome = SetupOutcome(installing: new, over: new.files, on: facts, nil)
+            return [outcome.isChanged ? "changed" : "same"] + outcome.summaryLines.dropFirst()
+        }
+        verify(try outcome { _ in }, are: "same")
+        verify(try outcome { $0.files[gate] = nil }, are: "changed")
+        verify(try outcome { $0.files[paths.defaultKeyFile]?.text = "old" }, are: "changed")
+        verify(try outcome { $0.bootLinks = [:] }, are: "changed")
+        verify(
+            try outcome { $0.bootLinks["app.service"] = plainMachine.bootLinks["app.service"] },
+            are: "changed")
+        verify(
+            try outcome { $0.unreadableFiles = [paths.clusterFile] },
+            are: """
+                changed
+                The peer cannot use /etc/raft/web.json with owner 0:0 and mode 644, so the \
+                file is reset to root:root and 644.
+                """)
+        verify(
+            try outcome {
+                $0.overridingDropIn = "override.conf"
+                $0.configuredService = try ServiceDefinition(["--", "mine"])
+            },
+            are: """
+                same
+                The change of the service needs a restart, on one machine at a time, the \
+                leader last. Unless you are running the commands that raftctl update has \
+                printed, run: ssh db1 systemctl restart raftd@web
+                Another drop-in replaces the invitation's flags and command; see systemctl \
+                cat raftd@web.
+                """)
+        var facts = try member()
+        facts.gatedUnits += ["old"].compactMap { UnitName($0) }
+        verify(
+            SetupOutcome(installing: new, over: nil, on: facts, nil).warnings,
+            are: """
+                /etc/systemd/system/old.service.d/raft-web.conf blocks a unit that is no \
+                longer part of the service, so that it cannot run twice. To free it after the \
+                peer's restart, disable that unit and remove the file.
+                """)
+        verify(
+            preview(.rewritingGateDropIns(new.gates, on: facts)),
+            are: """
+                write app.service.d/raft-web.conf
+                reload systemd
+                """)
+        verify(preview(.rewritingGateDropIns([], on: facts)), are: "")
+    }
 }

@@ -271,4 +271,40 @@ struct StateTests {
         #expect("a\"\\\n\u{1B}é".quoted == #""a\"\\\n\u001bé""#)
         #expect("x\u{1B}[2J\n\u{9B}y".leaderChangeCauseDescription == #"x\u001b[2J\n\u009by"#)
     }
+
+    @Test("raftctl state --json has a field for each condition of a peer and of its service")
+    func conditions() throws {
+        let view = try changedView { reports in
+            reports[0].hasLeaderGivenWay = true
+            reports[0].awaitedPeers = [NodeID(2)]
+            reports[0].replayingPeers = [NodeID(2)]
+            reports[0].distantFollowers = [NodeID(3)]
+            reports[0].suggestedElectionTimeout = .seconds(1)
+            reports[0].isShortened = true
+            reports[0].isRemoved = true
+            reports[0].isPaused = true
+            reports[0].hasFailedHook = true
+            var command = CommandReport(state: .running, timeInState: .zero)
+            command.reportedHealth = ServiceHealth()
+            command.reportedHealth?.isProven = true
+            command.failedCheck = true
+            command.hasUnstoppableWork = true
+            command.hasOutdatedGate = true
+            command.hasStrayAddress = true
+            reports[0].command = command
+        }
+        verify(
+            String(view.json.split(separator: "\n")[1]),
+            is: """
+                  {"id":1,"address":"127.0.0.1:7001","reachable":true,"role":"leader",\
+                "term":4,"isLeader":true,"leader":1,"votedFor":1,"commitIndex":0,\
+                "lastLogIndex":0,"lastLogTerm":0,"cause":null,"gaveWay":true,\
+                "holdsLease":true,"awaitedPeers":[2],"replayed":[2],"distant":[3],\
+                "fittingTimeout":1000,"shortened":true,"removed":true,"paused":true,\
+                "hookFailed":true,"command":{"state":"running","pid":null,"since":0,"exits":0,\
+                "lastStatus":null,"nextTry":null,"reason":null,"proven":true,\
+                "failedCheck":true,"unstoppableWork":true,"gateOutdated":true,\
+                "strayFloatingIP":true}},
+                """)
+    }
 }

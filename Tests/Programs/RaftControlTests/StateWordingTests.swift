@@ -201,4 +201,44 @@ struct StateWordingTests {
         #expect(try count("the leader's process died", in: lines(naming: nil)) == 1)
         #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)
     }
+
+    @Test("a table wraps a column that has 20 characters of room, and moves a narrower one down")
+    func wrappedColumn() {
+        let table = Table(
+            columns: [("ID", true), ("NAME", false), ("WHY", false)],
+            rows: [["1", "db1", "one two three four five"], ["2", "a long note"]])
+        verify(
+            table.lines(plain, width: 33),
+            are: """
+                ID  NAME  WHY
+                 1  db1   one two three four five
+                 2  a long note
+                """)
+        verify(
+            table.lines(plain, width: 30),
+            are: """
+                ID  NAME  WHY
+                 1  db1   one two three four
+                          five
+                 2  a long note
+                """)
+        verify(
+            table.lines(plain, width: 29),
+            are: """
+                ID  NAME
+                 1  db1
+                 2  a long note
+
+                ID  WHY
+                 1  one two three four five
+                """)
+        verify(
+            ["aa bb cc dd", "aa  b"].wrapped(to: 5),
+            are: """
+                aa bb
+                  cc
+                  dd
+                aa  b
+                """)
+    }
 }

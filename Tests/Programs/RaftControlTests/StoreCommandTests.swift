@@ -4,6 +4,7 @@ import Glibc
 import RaftPOSIX
 import Raft
 import RaftStore
+import RaftWire
 import Testing
 
 @testable import RaftControl
@@ -239,10 +240,7 @@ struct StoreCommandTests {
             }
             let socket = ["RAFT_SOCKET": "/no/such/socket"]
             #expect(try put("", socket) == nil, "--config names another cluster")
-            guard case .run(let arguments) = try Raftctl.syntax.parse(["put", "a", "1"]) else {
-                return
-            }
-            let context = try CommandContext(arguments, CapturedOutput().console)
+            let context = try commandContext("put a 1")
             #expect(try context.openStore(in: Environment(socket)) is SocketStore)
             func usesSocket(named: String, passed: String) -> Bool {
                 var environment = Environment(socket)
@@ -307,6 +305,77 @@ struct StoreCommandTests {
             let line = Array(#"{"key":"b","value":"2"}"#.utf8)
             #expect(try run("import -", reading: line).status == .done)
             #expect(peers.run("get b").text == "2")
+        }
+    }
+
+    @Test("a standby that bypasses its socket may write only with --term or --unfenced")
+    func standby() throws {
+        try withPeers { peers in
+            func put(_ flags: String, cluster: String = "demo") throws -> String {
+                let environment = Environment(["RAFT_STANDBY": "1", "RAFT_CLUSTER": cluster])
+                let context = try peers.context("put a 1 \(flags)", on: CapturedOutput())
+                let change = StoreChange.delete(try context.storeKey())
+                let revision = try? context.openStore(in: environment).change(if: [], [change])
+                return revision == nil ? "refused" : "done"
+            }
+            verify(
+                try [put(""), put("--term 4"), put("--unfenced"), put("", cluster: "other")],
+                are: "refused\ndone\ndone\ndone")
+        }
+    }
+
+    @Test("the store commands say what they did, and why they need the key file")
+    func notices() throws {
+        try withPeers { peers in
+            verify(
+                peers.transcript("export --output -"),
+                is: "raftctl: exported 0 keys: the store is empty")
+            verify(peers.transcript("delete --prefix a"), is: "raftctl: deleted 0 keys")
+            verify(
+                peers.transcript("get a --default 0 --json"),
+                is: #"{"key":"a","value":"0","revision":0}"#)
+            verify(
+                peers.transcript("import /dev/null --json"),
+                is: """
+                    raftctl: wrote 0 keys: the file has no keys
+                    {"keys":0,"written":0}
+                    """)
+            verify(
+                peers.transcript("get a --key-file /no/such/key"),
+                is: """
+                    exit 77: the store needs the cluster's key, and /no/such/key cannot be read: \
+                    No such file or directory
+                    """)
+        }
+    }
+
+    @Test(
+        "get --watch --json prints null for a deleted key, but nothing for one that never existed")
+    func watchAsJSON() async {
+        await #expect(processExitsWith: .success) {
+            try withFakePeers { peers in
+                peers.change {
+                    $0.onQuery = { state, peer, query in
+                        guard case .store = query, peer == 1, let key = StoreKey("a") else {
+                            return
+                        }
+                        let changes: [StoreChange] = [.put(key, value: [49]), .delete(key)]
+                        let count = state.receivedQueries.count { $0.peer == 1 }
+                        guard count < 9 else { return _ = kill(getpid(), SIGTERM) }
+                        guard count.isMultiple(of: 3) else { return }
+                        state.index += 1
+                        _ = state.store.applyTransaction(
+                            StoreTransaction(term: nil, changes: [changes[count / 3 - 1]]),
+                            at: LogPosition(term: Term(4), index: LogIndex(state.index)))
+                    }
+                }
+                verify(
+                    peers.transcript("get a --watch --json"),
+                    is: """
+                        {"key":"a","value":"1","revision":1}
+                        {"key":"a","value":null,"revision":0}
+                        """)
+            }
         }
     }
 }

@@ -312,6 +312,162 @@ struct UpdateTests {
         #expect(try commands(.stands(1), .nothing, .refuses) == ["recover --gone db2,db3, ready"])
         #expect(try commands(.leads(1), .refuses, .refuses) == ["members --wait, ready"])
     }
+
+    @Test("a new timing restarts only the peers that still need it, and never drains a witness")
+    func partlyNewTiming() throws {
+        let timing = "--election-timeout 1s"
+        let new = try file(files("; \(timing)").clusterFileText).digest
+        verify(
+            try rollout(timing, outdated: []).abbreviated,
+            are: """
+                db2 join, db3 join, drain db1, drain db3, restart, db2 restart, wait, db3 \
+                restart, undrain db1, undrain db3, ready
+                undrain db1
+                undrain db3
+                """)
+        verify(
+            try rollout("\(timing) --witness db3", outdated: []).abbreviated,
+            are: """
+                db2 join, db3 join, drain db1, restart, db2 restart, wait, db3 restart, \
+                undrain db1, ready
+                undrain db1
+                """)
+        verify(
+            try rollout("db2 db3 \(timing)", outdated: []).abbreviated,
+            are: """
+                db2 join, db3 join, members --wait, drain db3, db3 restart, db2 restart, \
+                wait, undrain db3, ready, leave web
+                undrain db3
+                """)
+        verify(
+            try rollout(timing, outdated: []) { $0.isDrained = $0.id == NodeID(1) }.abbreviated,
+            are: """
+                db2 join, db3 join, drain db3, restart, db2 restart, wait, db3 restart, \
+                undrain db3, ready
+                undrain db3
+                """)
+        verify(
+            try rollout(timing, outdated: []) { if $0.id == NodeID(1) { $0.configuration = new } }
+                .abbreviated,
+            are: """
+                db2 join, db3 join, drain db1, drain db3, db2 restart, wait, db3 restart, \
+                undrain db1, undrain db3, ready
+                undrain db1
+                undrain db3
+                """)
+        verify(
+            try rollout(timing, outdated: [1]) { if $0.id != NodeID(3) { $0.configuration = new } }
+                .abbreviated,
+            are: """
+                db2 join, db3 join, drain db1, drain db3, restart, db3 restart, undrain db1, \
+                undrain db3, ready
+                undrain db1
+                undrain db3
+                """)
+        verify(
+            try rollout(timing, outdated: [], [.stands(1), .stands(1), .nothing]).abbreviated,
+            are: """
+                db2 join, drain db2, db2 restart, restart, wait, undrain db2, wait
+                undrain db2
+                db3 join, db3 restart
+                """)
+    }
+
+    @Test("a rollout warns of silent machines, and restarts no leader that it cannot see")
+    func silentMachines() throws {
+        var hidden = try rollout("", [.follows(2, 1), .nothing, .follows(2, 1)])
+        hidden.isCheckWaived = true
+        verify(
+            hidden.warnings + hidden.abbreviated,
+            are: """
+                db2 does not answer, so a restart can cost the majority. When it is back, \
+                invite it.
+                If raftd is running on db2, check the firewall there.
+                db3 join --untried-check, restart, wait, db3 restart, wait
+                db2 join --untried-check
+                """)
+        let lost = try rollout("db1 db2", outdated: [], [.stands(1), .nothing, .nothing])
+        verify(
+            lost.warnings + lost.abbreviated,
+            are: """
+                db2 does not answer, so a restart can cost the majority. When it is back, \
+                invite it.
+                If raftd is running on db2 and db3, check the firewall there.
+                There is no majority. Recover only if the silent machines are off. Otherwise \
+                the service runs twice.
+                recover --gone db3, wait
+                db2 join
+                """)
+        let bare = try rollout("db1 db2", outdated: [], [.stands(1), .stands(1), .nothing])
+        verify(bare.warnings + bare.abbreviated, are: "db2 join, members --wait, ready")
+        let stopped = try rollout("db1 db2", outdated: [], [.nothing, .stands(1), .nothing])
+        verify(stopped.warnings + stopped.abbreviated, are: "db2 join, members --wait, ready")
+        var own = try rollout("", outdated: [], [.leads(1), .follows(1, 1), .nothing])
+        own.hasCheck = true
+        verify(
+            own.abbreviated,
+            are: """
+                db2 join, wait
+                db3 join
+                """)
+        #expect(own.plan.hasStepsLeft)
+    }
+
+    @Test("nothing is drained for a service that is only being added, or on a drained machine")
+    func newOrDrained() throws {
+        verify(
+            try rollout { $0.command = nil }.abbreviated,
+            are: """
+                db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart, wait, ready
+                """)
+        verify(
+            try rollout("--prefer db3") { $0.isDrained = $0.id == NodeID(3) }.abbreviated,
+            are: """
+                db2 join, db3 join, restart, ready, db3 restart, ready, drain db2, undrain \
+                db2, ready, db2 restart, ready
+                undrain db2
+                """)
+        verify(
+            try rollout("--witness db2 --prefer db3").abbreviated,
+            are: """
+                db2 join, db3 join, drain db1, undrain db1, ready, restart, ready, drain db3, \
+                undrain db3, ready, db3 restart, ready, db2 restart, ready
+                undrain db1
+                undrain db3
+                """)
+        verify(
+            try rollout("db1 db2 db3 db4 --witness db1 --witness db3").abbreviated,
+            are: """
+                db2 join, db3 join, db4 join, members --wait, restart, ready, db3 restart, \
+                ready, drain db2, undrain db2, ready, db2 restart, ready
+                undrain db2
+                """)
+    }
+
+    @Test(
+        "an update sets ports and timing back to their defaults, and a new machine shares the port")
+    func defaults() throws {
+        func settings(_ steps: String) throws -> String {
+            try files(steps).shellArguments.joined(separator: " ")
+        }
+        verify(
+            try settings("--port 7002; db1 db4"), is: "db1 db4 --port 7002 --election-timeout 3s")
+        verify(try settings("--port 7002; --without port"), is: "db1 db2 db3 --election-timeout 3s")
+        verify(
+            try settings("--election-timeout 1s; --without election-timeout"),
+            is: "db1 db2 db3 --election-timeout 3s")
+        verify(
+            try settings("--prefer db2; --prefer db2; --witness db2"),
+            is: "db1 db2 db3 --witness db2 --election-timeout 3s")
+        verify(
+            try files("--prefer db2; --prefer db3").differences(from: files("")),
+            are: """
+                Added: --prefer db3
+                Added: "preempt": true
+                Added: priority 2 for db2
+                Added: priority 3 for db3
+                """)
+    }
 }
 
 extension RolloutInstructions {

@@ -101,4 +101,26 @@ struct WatchTests {
         let console = Console(isTerminal: isTerminal, environment: Environment(variables))
         #expect(console.paint.isOn == isOn)
     }
+
+    @Test("raftctl watch gives a gap from 10 ms, and polls quickly only while there is no leader")
+    func shortGaps() throws {
+        verify(
+            try lines([(50, led), (100, leaderless), (109, succeeded)]),
+            are: """
+                50 peer 1 leads term 4
+                109 peer 2 leads term 5
+                """)
+        verify(
+            try lines([(50, led), (100, leaderless), (110, succeeded)]),
+            are: """
+                50 peer 1 leads term 4
+                110 peer 2 leads term 5; no leader was seen for 10 ms
+                """)
+        var detector = LeaderChangeDetector(from: instant(0), initialTimeout: .seconds(1))
+        let losses = try [led, leaderless, succeeded].map {
+            _ = detector.detectChange(in: try view($0), at: instant(5))
+            return detector.hasLostLeader
+        }
+        #expect(losses == [false, true, false])
+    }
 }

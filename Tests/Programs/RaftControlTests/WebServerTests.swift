@@ -11,9 +11,9 @@ import Testing
 
 /// Runs the web server of `raftctl serve` on its own thread against fake peers, and sends it
 /// requests over real TCP connections.
-private final class TestServer: Sendable {
+private final class TestServer: WebClient, Sendable {
     let peers: FakePeers
-    private let port: UInt16
+    let port: UInt16
     private let isStopped = Atomic(false)
     private let hasEnded = DispatchSemaphore(value: 0)
     private let wakeUpWriter: FileDescriptor
@@ -53,10 +53,23 @@ private final class TestServer: Sendable {
         hasEnded.wait()
         peers.stop()
     }
+}
 
+/// Sends HTTP requests to a port of this machine.
+private protocol WebClient {
+    var port: UInt16 { get }
+}
+
+private struct Browser: WebClient {
+    let port: UInt16
+}
+
+extension WebClient {
     /// Sends a request, and reads the response until the connection closes or `text` has arrived.
-    func response(to request: String, until text: String? = nil) throws -> String {
-        let connection = try send(request)
+    func response(to request: String, host: String? = nil, until text: String? = nil) throws
+        -> String
+    {
+        let connection = try send(request, host: host)
         defer { close(connection) }
         return try read(connection, until: text)
     }
@@ -64,14 +77,14 @@ private final class TestServer: Sendable {
     /// Sends several requests before it reads any response, so that they are all pending at the
     /// same time.
     func responses(to requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
-        let connections = try requests.map(send)
+        let connections = try requests.map { try send($0) }
         defer { for connection in connections { close(connection) } }
         try meanwhile()
         return try connections.map { try read($0, until: nil) }
     }
 
     /// Sends a request over a new connection, which the caller closes.
-    func send(_ request: String) throws -> Int32 {
+    func send(_ request: String, host: String? = nil) throws -> Int32 {
         let connection = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -84,7 +97,8 @@ private final class TestServer: Sendable {
             }
         }
         try #require(result == 0)
-        let bytes = Array("\(request) HTTP/1.0\r\n\r\n".utf8)
+        let fields = host.map { "Host: \($0)\r\n" } ?? ""
+        let bytes = Array("\(request) HTTP/1.0\r\n\(fields)\r\n".utf8)
         _ = unsafe write(connection, bytes, bytes.count)
         return connection
     }
@@ -195,6 +209,41 @@ struct WebServerTests {
             site.peers.change { $0.leader = 3 }
             let answer = try site.response(to: "GET /leader")
             #expect(answer.contains(#""id":3"#))
+        }
+    }
+
+    @Test("raftctl serve answers to its own names until SIGTERM", arguments: [false, true])
+    func command(isForAll: Bool) async {
+        await #expect(processExitsWith: .success) { [isForAll = isForAll as Bool] in
+            let peers = try FakePeers()
+            let directory = "\(peers.path).all"
+            try runInShell("mkdir \(directory) && cp \(peers.path) \(directory)/demo.json")
+            defer {
+                peers.stop()
+                try? FileManager.default.removeItem(atPath: directory)
+            }
+            let output = CapturedOutput()
+            let statuses = Mutex<[String]>([])
+            let requests = [
+                ("/state", "localhost"), ("/state", "given"), ("/state", "other"),
+                ("/metrics", "given"), ("/leader", "given"), ("/health/demo", "given"),
+            ]
+            Thread.detachNewThread {
+                while output.text.isEmpty { Poll.sleep(for: .milliseconds(10)) }
+                let port = UInt16(output.text.split(separator: ":")[2].dropLast(2)) ?? 0
+                for (path, host) in requests {
+                    let text = try? Browser(port: port).response(to: "GET \(path)", host: host)
+                    statuses.withLock { $0.append(String((text ?? "").dropFirst(9).prefix(3))) }
+                }
+                kill(getpid(), SIGTERM)
+            }
+            let source = isForAll ? "--all --config \(directory)" : "--config \(peers.path)"
+            let line = "serve --listen 127.0.0.1:0 --host given --here 2 --timeout 4s \(source)"
+            let words = line.split(separator: " ").map(String.init)
+            #expect(try Raftctl.runCommand(words, on: output.console) == .done)
+            verify(
+                statuses.withLock { $0.joined(separator: " ") },
+                is: isForAll ? "200 200 421 200 404 200" : "200 200 421 200 503 404")
         }
     }
 }

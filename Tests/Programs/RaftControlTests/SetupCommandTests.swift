@@ -1,0 +1,725 @@
+import Raft
+import RaftPOSIX
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+/// In these tests, `$` marks a call of `systemctl`, and `+`, `~` and `-` mark a file that a command
+/// has created, changed or removed.
+@Suite("raftctl init, invite, join, update and leave on a fake machine", .needsFakeMachine)
+struct SetupCommandTests {
+    /// Fake peers whose leader runs a service that is proven.
+    static var serving: FakePeers.State {
+        var state = FakePeers.State()
+        state.command = CommandReport(state: .running, timeInState: .seconds(60))
+        state.standby = CommandReport(state: .idle, timeInState: .seconds(60))
+        return state
+    }
+
+    @Test("init hands a running unit over to the cluster, and leave --undo hands it back")
+    func initAndUndo() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.saveRecord(FakeMachine.record(of: [1]), in: "/var/lib/founded")
+            try machine.shell(
+                #"systemctl enable app.service; echo '{"warnings":["slow"]}' >report"#)
+            try machine.set("ActiveState", of: "app", to: "active")
+            try machine.set("RequiredBy", of: "app", to: "proxy.service")
+            try machine.set("ActiveState", of: "proxy", to: "active")
+            let peers = try machine.startPeers(1, SetupCommandTests.serving)
+            defer { peers.stop() }
+            let line = "init demo db1 db2 --unit app --check-command true"
+            verify(
+                try machine.effects(of: "\(line) --dry-run --force"),
+                is: """
+                    raftctl: warning: slow
+                    Would write /etc/raft/demo.setup
+                    Would write /etc/raft/demo.key
+                    Would create the cluster in /var/lib/raft/demo
+                    Would write /etc/raft/demo.json
+                    Would write /etc/systemd/system/app.service.d/raft-demo.conf
+                    Would write /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    Would enable raftd@demo.service
+                    Would remove /etc/systemd/system/multi-user.target.wants/app.service
+                    Would reload systemd
+                    Would stop app.service and proxy.service as the peer starts
+                    Would start raftd@demo.service
+                    Would start the service: --unit app --on-exit resign --check-command true
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try machine.effects(of: line),
+                is: """
+                    raftctl: warning: slow
+                    raftctl: waiting for app.service and proxy.service to stop
+                    raftctl: waiting for the service to start and pass its health check
+                    The service survives a stall of 2.0 s; with more machines, it would move \
+                    about 3.0 s after a power cut.
+                    This machine runs the service of demo, as peer 1. Next, run:
+                      raftctl invite demo | ssh db2 raftctl join
+                      raftctl --cluster demo wait --ready
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl restart raftd@demo.service
+                    + /etc/raft/demo.json root:644
+                    + /etc/raft/demo.key root:600
+                    + /etc/raft/demo.setup root:600
+                    + /etc/systemd/system/app.service.d/raft-demo.conf root:644
+                    - /etc/systemd/system/multi-user.target.wants/app.service
+                    + /etc/systemd/system/multi-user.target.wants/raftd@demo.service root:777
+                    + /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
+                    + /var/lib/raft/demo/identity root:600
+                    """)
+            verify(
+                try machine.effects(of: line),
+                is: """
+                    exit 1: this machine has the cluster demo already, in /etc/raft/demo.json; \
+                    init runs once, and the other machines use raftctl join. See raftctl update, \
+                    and raftctl leave --undo
+                    """)
+            verify(
+                try machine.effects(of: "leave demo --undo"),
+                is: """
+                    raftctl: waiting for the service to stop and to start
+                    The former data of demo is in /var/lib/raft/demo.undone/TIME.
+                    This machine no longer has the cluster demo.
+                    app.service is enabled and started.
+                    $ systemctl stop raftd@demo.service
+                    $ systemctl disable --now raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl enable app.service
+                    $ systemctl start app.service
+                    $ systemctl start proxy.service
+                    - /etc/raft/demo.json
+                    - /etc/raft/demo.key
+                    - /etc/raft/demo.setup
+                    - /etc/systemd/system/app.service.d/raft-demo.conf
+                    + /etc/systemd/system/multi-user.target.wants/app.service root:777
+                    - /etc/systemd/system/multi-user.target.wants/raftd@demo.service
+                    - /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    - /var/lib/raft/demo/identity
+                    """)
+        }
+    }
+
+    @Test("init changes nothing if this machine must not create the cluster")
+    func initRefusals() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            let peers = try machine.startPeers(2)
+            defer { peers.stop() }
+            verify(
+                try machine.effects(of: "init demo db2 db3"),
+                is: """
+                    exit 1: this machine is none of db2 and db3; check its addresses and its name
+                    """)
+            verify(
+                try machine.effects(of: "init demo db1 10.8.0.1"),
+                is: """
+                    exit 1: db1 and 10.8.0.1 all resolve to this machine; each peer needs a \
+                    machine of its own
+                    """)
+            verify(
+                try machine.effects(of: "init demo db2 --witness db1"),
+                is: """
+                    exit 1: this machine is a witness; run init on one that runs the service
+                    """)
+            verify(
+                try machine.effects(of: "init demo db1 -- bin/app"),
+                is: """
+                    exit 78: the unit does not run in this directory; write the whole path of \
+                    bin/app
+                    """)
+            verify(
+                try machine.effects(of: "init demo db1 db2 --force"),
+                is: """
+                    exit 1: a peer of this cluster runs at db2:7001 already; run raftctl invite \
+                    there, and raftctl join here
+                    """)
+            verify(
+                try machine.effects(of: "init demo db1 --unit raftd@web"),
+                is: "exit 78: raftd@web.service is a peer, and not a service")
+            try machine.set("ActiveState", of: "app", to: "active")
+            verify(
+                try machine.effects(of: "init demo db1 --unit app --check-command false"),
+                is: """
+                    exit 1: nothing was changed, because the new health check fails with status \
+                    1. Correct --check-command. If it cannot pass yet, for example because it is \
+                    for the next version, add --untried-check
+                    """)
+            try machine.shell("ip address add 10.8.0.9 dev lan valid_lft 600 preferred_lft 600")
+            verify(
+                try machine.effects(of: "init demo db1 --floating-ip 10.8.0.9"),
+                is: "exit 1: this machine has 10.8.0.9 already, from another cluster or DHCP")
+            try machine.shell(#"touch fails.raftd; echo '{"problems":["a","b"]}' >report"#)
+            verify(
+                try machine.effects(of: "init demo db1"),
+                is: "exit 78: this machine cannot run the peer: a; b")
+            try machine.shell("echo crashed >report")
+            verify(
+                try machine.effects(of: "init demo db1"),
+                is: "exit 78: this machine cannot run the peer: crashed")
+            try machine.shell("sed -i 's/$/ stray/' template")
+            verify(
+                try machine.effects(of: "init demo db1"),
+                is: """
+                    exit 78: ExecStart= of raftd@demo.service: stray is no flag; correct that, \
+                    and use raftctl update for changes
+                    """)
+            try machine.shell("echo ExecStart=/bin/true >template")
+            verify(
+                try machine.effects(of: "init demo db1"),
+                is: """
+                    exit 78: raftd@demo.service is missing, or does not start raftd; install the \
+                    package, and see systemctl cat raftd@demo.service
+                    """)
+        }
+    }
+
+    @Test("init leaves the machine as it was if the service fails or does not start")
+    func initRollback() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.saveRecord(FakeMachine.record(of: [1]), in: "/var/lib/founded")
+            try machine.shell("systemctl enable app.service; ip address add 10.8.0.9/24 dev lan")
+            try machine.set("ActiveState", of: "app", to: "active")
+            let peers = try machine.startPeers(1)
+            defer { peers.stop() }
+            peers.change {
+                $0.command = CommandReport(
+                    state: .idle, timeInState: .zero, exits: 1, lastStatus: 3)
+            }
+            verify(
+                try machine.effects(of: "init demo db1 --unit app"),
+                is: """
+                    raftctl: waiting for app.service to stop
+                    raftctl: waiting for the service to start
+                    raftctl: the service exited with status 3; see journalctl -e
+                    raftctl: undoing init, which waits for the service
+                    exit 1: this machine is as it was; you can run init again
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl restart raftd@demo.service
+                    $ systemctl disable --now raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl daemon-reload
+                    $ systemctl start app.service
+                    """)
+            peers.change {
+                $0.command = CommandReport(state: .failingCheck, timeInState: .zero)
+            }
+            let options = "--election-timeout 200 --timeout 700 --check-command false"
+            verify(
+                try machine.run("init demo db1 \(options) -- app"),
+                is: """
+                    raftctl: waiting for the service to start and pass its health check
+                    raftctl: the time is up after 700 ms
+                    raftctl: the health check fails with status 1
+                    raftctl: undoing init, which waits for the service
+                    exit 1: this machine is as it was; you can run init again
+                    """)
+        }
+    }
+
+    @Test("an init that a power cut has interrupted is undone by init and by leave --undo")
+    func unfinishedInit() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 -- app", members: 1)
+            let note = SetupProgressNote(unfinishedCommand: .founding, undoCommands: ["true"])
+            try FileUtilities.write(note.text, to: "/etc/raft/demo.setup")
+            verify(
+                try machine.run("invite demo"),
+                is: "exit 1: raftctl init has not finished on this machine; run it again")
+            verify(
+                try machine.effects(of: "init demo db1 --dry-run"),
+                is: """
+                    raftctl: init would first undo an unfinished init, and then begin again
+                    Would stop and disable raftd@demo.service
+                    Would remove /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    Would reload systemd
+                    Would restore what init has replaced, disabled or stopped
+                    Would remove /etc/raft/demo.json
+                    Would remove /etc/raft/demo.key
+                    Would move the data in /var/lib/raft/demo to /var/lib/raft/demo.undone
+                    Would remove /etc/raft/demo.setup
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try machine.effects(of: "leave demo --undo"),
+                is: """
+                    The former data of demo is in /var/lib/raft/demo.undone/TIME.
+                    This machine is as it was before init.
+                    $ systemctl disable --now raftd@demo.service
+                    $ systemctl daemon-reload
+                    - /etc/raft/demo.json
+                    - /etc/raft/demo.setup
+                    - /etc/systemd/system/multi-user.target.wants/raftd@demo.service
+                    - /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    - /var/lib/raft/demo/identity
+                    """)
+            verify(
+                try machine.effects(of: "leave demo"),
+                is: "exit 1: this machine has no cluster demo")
+        }
+    }
+
+    @Test("join installs an invitation, and invite passes the same files on")
+    func joinAndInvite() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            let first = try FakeMachine.invitation("db1 db2 db3 -- app")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            try machine.shell("touch fails.restart")
+            verify(
+                try machine.effects(of: "join --dry-run", input: first.text),
+                is: """
+                    Would write /etc/raft/demo.setup
+                    Would write /etc/raft/demo.json
+                    Would write /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    Would enable raftd@demo.service
+                    Would reload systemd
+                    Would start raftd@demo.service
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try machine.effects(of: "join", input: first.text),
+                is: """
+                    exit 1: the peer does not start; see journalctl -u raftd@demo.service, and \
+                    then run this again
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl restart raftd@demo.service
+                    + /etc/raft/demo.json root:644
+                    + /etc/raft/demo.setup root:600
+                    + /etc/systemd/system/multi-user.target.wants/raftd@demo.service root:777
+                    + /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
+                    """)
+            try machine.shell("rm fails.restart")
+            try machine.loadClusterFile(into: peers)
+            verify(
+                try machine.effects(of: "join", input: first.text),
+                is: """
+                    This machine has started raftd@demo as db1.
+                    The cluster is ready.
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    $ systemctl restart raftd@demo.service
+                    ~ /etc/raft/demo.setup root:600
+                    """)
+            let passedOn = try Invitation(Array(machine.run("invite demo").utf8))
+            #expect(passedOn.files == first.files && passedOn.version.changedAt == 1)
+
+            try machine.startPeerProcess("--on-exit resign -- app")
+            verify(
+                try machine.effects(of: "join --json", input: first.text),
+                is: """
+                    {"changed":false,"needsRestart":false,"lines":["This machine has reloaded \
+                    raftd@demo as db1.","The cluster is ready."]}
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    """)
+            #expect(machine.isPeerReloaded)
+            let bad = try FakeMachine.invitation(
+                "db1 db2 db3 --check-command false -- app", version: 2)
+            verify(
+                try machine.effects(of: "join", input: bad.text),
+                is: """
+                    exit 1: nothing was changed, because the new health check fails with status \
+                    1. Correct it on the inviting machine with raftctl update demo \
+                    --check-command COMMAND, and run the commands that it prints. If it cannot \
+                    pass yet, for example because it is for the next version, add --untried-check
+                    """)
+            verify(
+                try machine.effects(of: "join --untried-check", input: bad.text),
+                is: """
+                    This machine has reloaded raftd@demo as db1.
+                    Added: --check-command false
+                    The change of the service needs a restart, on one machine at a time, the \
+                    leader last. Unless you are running the commands that raftctl update has \
+                    printed, run: ssh db1 systemctl restart raftd@demo
+                    The cluster is ready for that restart.
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    ~ /etc/raft/demo.setup root:600
+                    ~ /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
+                    """)
+            verify(
+                try machine.effects(of: "join", input: first.text),
+                is: """
+                    exit 1: the invitation is older than what this machine has; invite it again \
+                    from a machine with the latest files
+                    """)
+            let wider = try FakeMachine.invitation(
+                "db1 db2 db3 db4 --on-exit resign -- app", version: 3)
+            verify(
+                try machine.effects(of: "join", input: wider.text),
+                is: """
+                    This machine has reloaded raftd@demo as db1.
+                    Removed: --check-command false
+                    Added: db4
+                    The cluster waits: db4 does not answer.
+                    The cluster waits: no peer has the ids of this machine's /etc/raft/demo.json; \
+                    invite from the machine with the right file, or copy it and reload.
+                    Check that raftd runs on db4, and that the firewall lets UDP port 7001 pass.
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    ~ /etc/raft/demo.json root:644
+                    ~ /etc/raft/demo.setup root:600
+                    ~ /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
+                    + /run/raftctl/run1 root:644
+                    """)
+        }
+    }
+
+    @Test("update changes this machine, and prints the commands for the others")
+    func update() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 db2 db3 -- app")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            func update(_ options: String) throws -> String {
+                try machine.run("update demo --timeout 20s \(options)").split(separator: "\n")
+                    .filter { !$0.hasPrefix("Would ") }.joined(separator: "\n").abbreviatingCommands
+            }
+            func preview(_ options: String) throws -> String {
+                String(
+                    try update("--dry-run \(options)").split(separator: "\nYou would then run")[0])
+            }
+            verify(
+                try update("--on-exit resign"),
+                is: """
+                    Nothing differs.
+                    The peer is stopped here; run systemctl start raftd@demo
+                    """)
+            try machine.startPeerProcess("--on-exit resign -- app")
+            verify(
+                try update(""),
+                is: """
+                    raftctl update demo db1 db2 db3 --election-timeout 3s --on-exit resign -- app
+                    """)
+            verify(
+                try update("--json --on-exit resign"),
+                is: #"{"changed":false,"needsRestart":false,"lines":["Nothing differs."]}"#)
+            verify(
+                try update("--dry-run --prefer db2"),
+                is: """
+                    Added: --prefer db2
+                    Added: "preempt": true
+                    Added: priority 2 for db2
+                    You would then run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, wait --ready
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try update("--dry-run --witness db3"),
+                is: """
+                    Added: --witness db3
+                    You would then run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, ssh db3 restart, wait --ready
+                    To go back, run this and the commands that it prints: raftctl update demo \
+                    --without witness
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try update("--dry-run db1 10.9.0.2 db4"),
+                is: """
+                    Removed: db2
+                    Removed: db3
+                    Added: 10.9.0.2
+                    Added: db4
+                    You would then run:
+                      ssh 10.9.0.2 raftctl join, ssh db4 raftctl join, ssh db3 raftctl join, \
+                    members --wait, ssh 10.9.0.2 restart, wait --ready, ssh db3 raftctl leave demo
+                    To go back, run this and the commands that it prints: raftctl update demo db1 \
+                    db2 db3
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try update("--dry-run --port 7002"),
+                is: """
+                    Added: --port 7002
+                    You would then run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
+                    ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
+                    wait --ready
+                      undrain db1
+                    If the first line fails, still run each undrain below it, so that no machine \
+                    stays drained.
+                    To go back, run this and the commands that it prints: raftctl update demo \
+                    --without port
+                    This was a dry run, so nothing has changed.
+                    """)
+            verify(
+                try preview("--check-command true"),
+                is: """
+                    Added: --check-command true
+                    The new health check has passed.
+                    """)
+            verify(
+                try preview("--check-command false --untried-check"),
+                is: """
+                    Added: --check-command false
+                    The new health check is untried, because of --untried-check.
+                    """)
+            verify(
+                try preview("--check-command false -- other"),
+                is: """
+                    Removed: -- app
+                    Added: --check-command false
+                    Added: -- other
+                    The new health check is untried, because its service does not run here.
+                    The leader's join tries the check if it can. If it refuses the check, the \
+                    commands below stop there. Then restart nothing, and run update here again \
+                    with a corrected check.
+                    """)
+            peers.change {
+                $0.editReport = { $0.restartKeys = $0.id == NodeID(2) ? "keyFile" : nil }
+            }
+            verify(
+                try update("--on-exit resign"),
+                is: """
+                    This machine has these settings already.
+                    Next, run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready
+                    """)
+            verify(
+                try machine.effects(of: "update demo --timeout 20s --unit app")
+                    .abbreviatingCommands,
+                is: """
+                    Removed: -- app
+                    Added: --unit app
+                    Next, run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
+                    ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
+                    wait --ready
+                      undrain db1
+                    If the first line fails, still run each undrain below it, so that no machine \
+                    stays drained.
+                    To go back, run this and the commands that it prints: raftctl update demo \
+                    --without unit -- app
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    ~ /etc/raft/demo.setup root:600
+                    + /etc/systemd/system/app.service.d/raft-demo.conf root:644
+                    ~ /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
+                    + /run/systemd/system/raftd@demo.service.d/60-until-restart.conf root:644
+                    """)
+            verify(
+                try update("--unit app"),
+                is: """
+                    This machine has these settings already.
+                    Next, run:
+                      ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
+                    ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
+                    wait --ready
+                      undrain db1
+                    If the first line fails, still run each undrain below it, so that no machine \
+                    stays drained.
+                    To go back, run this and the commands that it prints: raftctl update demo \
+                    --without unit -- app
+                    """)
+        }
+    }
+
+    @Test("update leaves the machine as it was if it refuses a change, or fails")
+    func updateRefusals() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            func update(_ options: String) throws -> String {
+                try machine.effects(of: "update demo --timeout 20s \(options)")
+            }
+            verify(
+                try update("--grace 5s"),
+                is: "exit 1: there is no /etc/raft/demo.json on this machine")
+            try machine.install("db1 db2 db3 -- app")
+            try machine.startPeerProcess("--on-exit resign -- app")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            let taken = try UDPSocket(boundTo: .loopback(.ipv4, port: 7_002))
+            verify(
+                try update("--port 7002"),
+                is: """
+                    exit 1: bind 0.0.0.0:7002: Address already in use; choose another port with \
+                    --port
+                    """)
+            _ = consume taken
+            verify(try update("--port 80"), is: "exit 78: the peer may not use a port below 1024")
+            verify(
+                try update("--check-command false"),
+                is: """
+                    exit 1: nothing was changed, because the new health check fails with status \
+                    1. Correct --check-command. If it cannot pass yet, for example because it is \
+                    for the next version, add --untried-check
+                    """)
+            verify(
+                try update("--floating-ip 10.8.0.1"),
+                is: "exit 1: this machine has 10.8.0.1 already")
+            verify(
+                try update("--unit raftd@web"),
+                is: "exit 78: raftd@web.service is a peer, and not a service")
+            verify(
+                try update("--without grace --grace 5s"),
+                is: "exit 64: grace is both given and removed")
+            try machine.shell("touch fails.enable")
+            verify(
+                try update("--prefer db2 --grace 5s"),
+                is: """
+                    raftctl: the earlier files are restored; a unit that got a gate keeps it
+                    exit 1: systemctl enable --no-reload raftd@demo.service: cannot enable
+                    $ systemctl enable --no-reload raftd@demo.service
+                    $ systemctl daemon-reload
+                    """)
+            let dropIn = "/etc/systemd/system/raftd@demo.service.d/override.conf"
+            try machine.shell("echo ExecStart=/usr/local/sbin/raftd -- mine >\(dropIn)")
+            verify(
+                try update("--grace 5s"),
+                is: """
+                    exit 1: /etc/systemd/system/raftd@demo.service.d/override.conf overrides the \
+                    service; rename it to 10-local.conf, and run this again
+                    """)
+            try machine.shell("echo ExecStart=/usr/local/sbin/raftd --config mine >\(dropIn)")
+            verify(
+                try update("--grace 5s"),
+                is: """
+                    exit 78: raftd@demo.service has --config, but an invitation has only \
+                    /etc/raft/demo.json and the key file that it names
+                    """)
+        }
+    }
+
+    @Test("leave keeps the files, and leave --undo removes them only from a former member")
+    func leave() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 db2 db3 --unit app --unit pod")
+            try machine.set("UnitFileState", of: "pod", to: "generated")
+            let other =
+                "{\"cluster\":\"mail\",\"keyFile\":\"demo.key\",\"peers\":[{\"id\":1,\"address\":\"db1:1\"}]}"
+            try FileUtilities.write(other, to: "/etc/raft/mail.json")
+            try FileUtilities.write("shared", to: "/etc/raft/demo.key")
+            verify(
+                try machine.effects(of: "leave demo --force"), is: "exit 64: --force needs --undo")
+            verify(
+                try machine.effects(of: "init web db1 --unit app"),
+                is: "exit 1: app.service belongs to the cluster demo already")
+            verify(
+                try machine.effects(of: "leave demo --undo"),
+                is: """
+                    exit 1: this machine is one of several members of demo. On one that stays, \
+                    run raftctl update demo with the machines that stay, and the commands that it \
+                    prints. Then run raftctl leave demo --undo on each removed machine, and last \
+                    on the only member. If the others have left already, run raftctl leave demo, \
+                    move /var/lib/raft/demo elsewhere, run this again, and enable the unit on one \
+                    machine
+                    """)
+            verify(
+                try machine.effects(of: "leave demo"),
+                is: """
+                    raftctl: waiting for the service to stop
+                    Stopped and disabled raftd@demo.service and app.service. The files in \
+                    /etc/raft and /var/lib/raft/demo stay.
+                    Stopped pod.service.
+                    It still counts as a member, and no other one answers.
+                    $ systemctl disable --now raftd@demo.service
+                    $ systemctl stop app.service
+                    $ systemctl disable app.service
+                    $ systemctl stop pod.service
+                    $ systemctl daemon-reload
+                    - /etc/systemd/system/app.service.d/raft-demo.conf
+                    - /etc/systemd/system/multi-user.target.wants/raftd@demo.service
+                    - /etc/systemd/system/pod.service.d/raft-demo.conf
+                    - /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
+                    """)
+            verify(
+                try machine.effects(of: "invite demo"),
+                is: """
+                    exit 1: this machine has left demo, or is a witness that does not know the \
+                    service; run this on another machine
+                    """)
+            try machine.saveRecord(FakeMachine.record(of: [2, 3]))
+            verify(
+                try machine.effects(of: "leave demo --undo"),
+                is: """
+                    The former data of demo is in /var/lib/raft/demo.undone/TIME.
+                    This machine no longer has the cluster demo.
+                    app.service stays stopped and disabled.
+                    pod.service stays stopped.
+                    $ systemctl stop raftd@demo.service
+                    $ systemctl disable --now raftd@demo.service
+                    $ systemctl daemon-reload
+                    - /etc/raft/demo.json
+                    - /etc/raft/demo.setup
+                    - /var/lib/raft/demo/identity
+                    """)
+        }
+    }
+
+    @Test("a command for the local peer finds it by its address, and says if there is none")
+    func localPeer() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 db2 db3")
+            let peers = try machine.startPeers(3)
+            defer { peers.stop() }
+            peers.change { $0.leader = 2 }
+            verify(
+                try machine.run("pause --cluster demo --timeout 20s"),
+                is: "exit 1: the leader is on db2, so run this there")
+            verify(
+                try machine.run("resume --cluster demo --timeout 20s"),
+                is: "exit 1: the leader is on db2, which is in charge of the service")
+            verify(
+                try machine.run("drain --all --timeout 20s"),
+                is: "demo: db1 is drained; db2 leads term 4")
+            verify(
+                try machine.run("drain db9 --cluster demo"),
+                is: """
+                    exit 64: there is no peer db9 in /etc/raft/demo.json, only db1, db2 and db3
+                    """)
+            try machine.shell(
+                "sed 's/db1/db4/; s/demo/mail/; s/7001/7002/' /etc/raft/demo.json >/etc/raft/mail.json"
+            )
+            verify(
+                try machine.run("undrain --all --timeout 20s"),
+                is: """
+                    demo: db1 may lead
+                    mail: no peer is here
+                    """)
+            verify(
+                try machine.run("metrics --all --here --timeout 20s").lastLine,
+                is: #"raft_term{peer="1"} 4"#)
+            try machine.shell("cd /etc/raft; mv demo.json demo.off")
+            verify(
+                try machine.run("undrain --all --timeout 20s"),
+                is: """
+                    mail: no peer is here
+                    exit 1
+                    """)
+            try machine.shell("cd /etc/raft; mv demo.off demo.json")
+            peers.change {
+                $0.leader = nil
+                $0.silent = [2, 3]
+            }
+            verify(
+                try machine.run("recover --cluster demo --timeout 500"),
+                is: """
+                    exit 1: nothing was changed: peer 2 does not answer (check its firewall). If \
+                    db2 and db3 are off for good, run raftctl update demo db1, and then the \
+                    commands that it prints
+                    """)
+        }
+    }
+}
+
+extension String {
+    /// Leaves the recurring words out of the commands that `raftctl update` prints.
+    var abbreviatingCommands: String {
+        replacing(" && ", with: ", ").replacing("systemctl restart raftd@demo", with: "restart")
+            .replacing("raftctl invite demo | ", with: "")
+            .replacing("raftctl --cluster demo ", with: "")
+    }
+}
