@@ -95,8 +95,9 @@ extension Host where Self: ~Copyable {
         while let effect = loop.nextEffect(at: now, using: &generator) {
             switch consume effect {
             case .step(_, let output):
-                for failure in send(output.immediateDatagrams) { loop.add(failure) }
+                // Log first, or another peer could log its vote before this one logs the election.
                 write(output.log)
+                for failure in send(output.immediateDatagrams) { loop.add(failure) }
             case .perform(let actions):
                 let results = perform(actions, of: loop.server)
                 loop.add(results)

@@ -37,6 +37,9 @@ extension Flag {
     static let logFormat = Flag(
         "--log-format", .choice(LogFormat.allCases.map(\.rawValue)),
         "log sentences for people, or one JSON object per line for programs (default text)")
+    static let logCopy = Flag(
+        "--log-copy", .file, "for run-cluster.sh: also append the peer's log lines to this file",
+        isHidden: true)
     static let check = Flag(
         "--check", .none,
         "check whether the peer could start, print the results, and start nothing. If you "
@@ -63,7 +66,7 @@ let syntax = ProgramSyntax(
         """,
     flags: [
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
-        .logFormat,
+        .logFormat, .logCopy,
     ] + ServiceOptions.flags + [.check, .beforeSetup, .json],
     trailingArguments: .init(
         "COMMAND ARG...",

@@ -100,6 +100,7 @@ struct RunOptions {
         }
         options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound
         options.configurationPath = configurationPath
+        options.logCopyPath = arguments.value(.logCopy)
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.defaultDataDirectory(for: configuration, id: id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile

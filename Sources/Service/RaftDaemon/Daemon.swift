@@ -144,7 +144,8 @@ package struct Daemon: ~Copyable {
             settingsFiles: SettingsFiles(id: id, configuration: configuration, options: options),
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
-                level: options.logLevel(under: configuration), format: options.logFormat),
+                level: options.logLevel(under: configuration), format: options.logFormat,
+                copyPath: options.logCopyPath),
             storeDriver: storeDriver, networkWatch: network)
         host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,

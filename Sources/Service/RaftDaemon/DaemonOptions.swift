@@ -58,6 +58,12 @@ package struct DaemonOptions: Sendable {
 
     package var logFormat = LogFormat.text
 
+    /// The path of a file to which the peer appends a copy of each line that it logs.
+    ///
+    /// If the peers on one machine share that file, it has each cause above its effect. The
+    /// timestamps cannot show that order, because a whole election may fit into one millisecond.
+    package var logCopyPath: String?
+
     /// The version of `raftd`, which the peer logs and reports to clients.
     ///
     /// If it is `nil`, no version is reported.

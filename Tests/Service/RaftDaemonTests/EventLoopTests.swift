@@ -55,6 +55,13 @@ struct EventLoopTests {
         #expect(trace.contains("sends pre-vote to 2"))
     }
 
+    @Test("a step is logged before its datagrams leave, so no other peer logs the effect first")
+    func logBeforeSending() throws {
+        let trace = try run([{ $0.now = $0.now + .seconds(30) }])
+        let logged = trace.firstIndex(of: "logs preVoteStarted")
+        #expect(try #require(logged) < #require(trace.firstIndex(of: "sends pre-vote to 2")))
+    }
+
     @Test("a flood of datagrams delays the handling of a signal by at most 64 datagrams")
     func flood() throws {
         let trace = try run([

@@ -22,6 +22,9 @@ struct LogWriter: Sendable {
     var level: LogLevel
     let format: LogFormat
 
+    /// The file that gets a copy of each line, or `nil` if there is none.
+    var copyPath: String?
+
     /// Whether the log goes to the systemd journal, which adds its own timestamps.
     var isJournal = StandardStream.error.isJournal
 
@@ -44,9 +47,9 @@ struct LogWriter: Sendable {
     private mutating func tryToWrite(_ line: LogLine) -> Bool {
         let start =
             needsLeadingLineFeed(streamEndsLine: StandardStream.error.endsWithNewline) ? "\n" : ""
-        guard StandardStream.error.tryWrite(start + text(of: line, at: WallClock.timestamp)) else {
-            return false
-        }
+        let text = text(of: line, at: WallClock.timestamp)
+        guard StandardStream.error.tryWrite(start + text) else { return false }
+        if let copyPath { try? FileUtilities.append(text, to: copyPath) }
         mayFollowPartialLine = false
         return true
     }

@@ -136,6 +136,14 @@ extension FileUtilities {
         path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[..<$0]) + "/" } ?? ""
     }
 
+    /// Appends text to a file, which is created if it is missing.
+    ///
+    /// Several processes may append to the same file at once.
+    package static func append(_ text: String, to path: String) throws(SystemError) {
+        try openForWriting(path, O_APPEND | O_CREAT, mode: 0o666)
+            .write(all: Array(text.utf8), to: path)
+    }
+
     private static func openForWriting(
         _ path: String, _ flags: CInt, mode: mode_t = 0
     ) throws(SystemError) -> FileDescriptor {
