@@ -56,6 +56,20 @@ extension Flag {
 
 let syntax = ProgramSyntax(
     "raftd", "run one peer of a Raft cluster",
+    introduction: """
+        To try a cluster of three peers, run this in a new shell and an empty directory:
+
+          echo '{"cluster": "demo", "peers": [
+            {"id": 1, "address": "127.0.0.1:7001"},
+            {"id": 2, "address": "127.0.0.1:7002"},
+            {"id": 3, "address": "127.0.0.1:7003"}]}' > cluster.json
+          raftd --config cluster.json --id 1 &
+          raftd --config cluster.json --id 2 &
+          raftd --config cluster.json --id 3 &
+          raftctl wait --timeout 10s    # prints the leader's id and address
+          raftctl state
+          kill %1 %2 %3
+        """,
     explanation: """
         Runs one peer of a cluster in the foreground. The peers in the cluster file elect a leader,
         and elect a new one if it dies, hangs or is cut off. The leader can run a service: a

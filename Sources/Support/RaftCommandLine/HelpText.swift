@@ -36,7 +36,7 @@ extension ProgramSyntax {
                 Self.formatFlags(flagsInHelp(of: nil), trailingArguments)
             ]
             + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.formatExamples(examples)]
-        return parts.joined(separator: "\n\n") + "\n"
+        return ([introduction].compactMap(\.self) + parts).joined(separator: "\n\n") + "\n"
     }
 
     /// Returns the text that `--help` prints for a subcommand.

@@ -29,6 +29,9 @@ package struct ProgramSyntax: Sendable {
     /// The program's purpose in a few words, for the title of the manual page.
     let summary: String
 
+    /// A text that `--help` prints first, exactly as it is written, or `nil` if there is none.
+    let introduction: String?
+
     /// The full description of the program, with empty lines between paragraphs.
     let explanation: String
 
@@ -67,8 +70,9 @@ package struct ProgramSyntax: Sendable {
     let manualSection: Int
 
     package init(
-        _ name: String, _ summary: String, explanation: String, flags: [Flag],
-        withoutCommand flagsWithoutCommand: [Flag] = [], commands: [CommandSyntax] = [],
+        _ name: String, _ summary: String, introduction: String? = nil, explanation: String,
+        flags: [Flag], withoutCommand flagsWithoutCommand: [Flag] = [],
+        commands: [CommandSyntax] = [],
         suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
         trailingArguments: HelpSection? = nil, sections: [HelpSection], examples: [String],
         manualSection: Int = 1,
@@ -76,6 +80,7 @@ package struct ProgramSyntax: Sendable {
     ) {
         self.name = name
         self.summary = summary
+        self.introduction = introduction
         self.explanation = explanation
         self.flags = flags
         self.flagsWithoutCommand = flagsWithoutCommand

@@ -16,7 +16,7 @@ extension RealProcesses {
         func information(flag: String) throws {
             let run = try CompletedProgram(raftd, [flag])
             #expect(run.exit == .status(0))
-            let start = flag == "--help" ? "usage: raftd [--config FILE]" : "raftd 0."
+            let start = flag == "--help" ? "To try a cluster of three peers" : "raftd 0."
             #expect(run.output.hasPrefix(start))
             #expect(run.output.split(separator: "\n").allSatisfy { $0.count <= 80 })
             #expect(run.error == "")
