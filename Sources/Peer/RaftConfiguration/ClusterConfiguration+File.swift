@@ -12,9 +12,7 @@ extension ClusterConfiguration {
     ///
     /// The error says why the file cannot be read, or describes the first problem in it.
     package static func load(_ path: String) throws(ConfigurationError) -> ClusterConfiguration {
-        let file = try TextFile(
-            path, atMost: maximumFileBytes,
-            ifMissing: "name another file with --config or RAFT_CONFIG")
+        let file = try read(path)
         do throws(ConfigurationError) {
             var configuration = try ClusterConfiguration(json: file.bytes, fileName: path)
             configuration.fileName = path
@@ -23,6 +21,17 @@ extension ClusterConfiguration {
         } catch {
             throw file.isTruncated ? fileTooLargeError(path) : error
         }
+    }
+
+    /// Returns the text of a cluster file in UTF-8, whichever encoding the file has.
+    package static func contents(ofFile path: String) throws(ConfigurationError) -> [UInt8] {
+        try read(path).bytes
+    }
+
+    private static func read(_ path: String) throws(ConfigurationError) -> TextFile {
+        try TextFile(
+            path, atMost: maximumFileBytes,
+            ifMissing: "name another file with --config or RAFT_CONFIG")
     }
 
     private static func fileTooLargeError(_ path: String) -> ConfigurationError {

@@ -14,6 +14,8 @@ internal import RaftWire
 /// - `running.json` is a link to the configuration that the script last applied.
 /// - `cluster.json` is the link that the peers read. It points at the checkout's `cluster.json` if
 ///   the script did not have to change anything, and otherwise at a derived file.
+///
+/// The script derives its files with the help of `ScriptCommands`.
 struct DevelopmentCluster {
     /// How long to wait for the local peers to report which cluster file they have loaded.
     private static let queryTimeout = Duration.milliseconds(500)

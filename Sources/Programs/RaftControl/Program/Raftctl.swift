@@ -20,7 +20,8 @@ internal import RaftStore
 /// For example, `raftctl update` is `Command.update` in `Commands/Update.swift`. All commands are
 /// in that folder, except for `serve`, which is in the folder `Serve`. Most commands query the
 /// peers through a `ClusterClient`. The store commands use a `StoreAccess`. The commands `init`,
-/// `join`, `update` and `leave` change this machine through the code in the folder `Setup`.
+/// `join`, `update` and `leave` change this machine through the code in the folder `Setup`. The
+/// folder `Script` has the hidden commands that `run-cluster.sh` uses.
 ///
 /// A command reports a failure by throwing. ``run(_:)`` prints the error, and maps it to an exit
 /// status.
@@ -73,7 +74,10 @@ package enum Raftctl {
     static func runCommand(
         _ arguments: [String], on console: Console = .standard
     ) throws -> ExitStatus {
-        switch try syntax.parse(arguments) {
+        let isForScript = arguments.first == ScriptCommands.name
+        let syntax = isForScript ? ScriptCommands.syntax : syntax
+        let commands = isForScript ? ScriptCommands.commands : commands
+        switch try syntax.parse(isForScript ? Array(arguments.dropFirst()) : arguments) {
         case .print(let text):
             try console.write(text)
             return .done

@@ -52,7 +52,12 @@ extension Command {
                 "raftctl serve", "raftctl serve --listen '[::]:7080' --here 2",
                 "raftctl serve --host raft.example.com",
             ])
-    ) { context in
+    ) { try serveOneCluster($0) }
+
+    /// Runs `raftctl serve`, which first prints the text `beforeURL` and the server's URL.
+    static func serveOneCluster(_ context: CommandContext, beforeURL: String = "serving ") throws
+        -> ExitStatus
+    {
         let client = try context.makeClient()
         let hosts = try allowedHostNames(context, [client.configuration])
         try findLocalPeer(client, context)
@@ -61,7 +66,7 @@ extension Command {
         var server = try WebServer(
             client, listener, hosts: hosts, timeout: context.timeout,
             context: context)
-        return try serveUntilSignalled(&server, at: address, context)
+        return try serveUntilSignalled(&server, at: address, context, beforeURL: beforeURL)
     }
 
     /// Runs `raftctl serve --all`, which serves every cluster on this machine.
@@ -95,7 +100,7 @@ extension Command {
         let address = listener.localAddress
         let page = StartPage(served, problems: directory.problems + problems)
         var server = try WebServer(sites, startPage: page, listener, hosts: hosts)
-        return try serveUntilSignalled(&server, at: address, context)
+        return try serveUntilSignalled(&server, at: address, context, beforeURL: "serving ")
     }
 
     /// Determines which peer runs on this machine, and stores the answer in `client`.
@@ -115,11 +120,12 @@ extension Command {
     /// Prints the server's URL, tells systemd that the server is ready, and serves until SIGTERM or
     /// SIGINT arrives.
     private static func serveUntilSignalled(
-        _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext
+        _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext,
+        beforeURL: String
     ) throws -> ExitStatus {
         let url = "http://\(address)/"
         try context.write(
-            json: JSONWriter.objectLine { $0.write(url, "url") }, lines: ["serving \(url)"])
+            json: JSONWriter.objectLine { $0.write(url, "url") }, lines: [beforeURL + url])
         let signals = try SignalPipe([.terminate, .interrupt])
         ServiceManager.notify("READY=1")
         try server.run(wakingOn: signals.descriptor) { signals.next() != nil }

@@ -28,7 +28,7 @@ struct ClusterFileEditor {
     ///
     /// The leading underscore is for compatibility with `raftd` 0.3.0. That release treats such a
     /// key as a comment, so it accepts and preserves the key.
-    private static let formerPeersKey = "_former"
+    fileprivate static let formerPeersKey = "_former"
 
     /// The JSON key that stores a peer's original priority when `--prefer` changes it.
     ///
@@ -63,16 +63,7 @@ struct ClusterFileEditor {
         try new.setTiming(arguments)
         try new.setMachines(arguments, record)
         try new.setPriorities(arguments)
-        guard new.json != json else { return nil }
-        let lines = new.json.members.map { member in
-            let rows = member.value.elements.map {
-                "    { \("\($0)".dropFirst().dropLast()) }"
-            }
-            let isTable = ["peers", Self.formerPeersKey].contains(member.key)
-            return "  \(member.key.quoted): "
-                + (isTable ? "[\n\(rows.joined(separator: ",\n"))\n  ]" : "\(member.value)")
-        }
-        return "{\n\(lines.joined(separator: ",\n"))\n}\n"
+        return new.json == json ? nil : new.json.clusterFileText
     }
 
     /// Sets the election timeout from `--election-timeout`.
@@ -222,10 +213,28 @@ struct ClusterFileEditor {
     }
 }
 
+extension JSONValue {
+    /// This object as the text of a cluster file, with a line for each setting and each peer.
+    var clusterFileText: String {
+        let lines = members.map { member in
+            let rows = member.value.elements.map {
+                "    { \("\($0)".dropFirst().dropLast()) }"
+            }
+            // To `raftd`, the former peers are a comment, which may hold anything.
+            let isTable =
+                ["peers", ClusterFileEditor.formerPeersKey].contains(member.key)
+                && member.value.elements.allSatisfy { !$0.members.isEmpty }
+            return "  \(member.key.quoted): "
+                + (isTable ? "[\n\(rows.joined(separator: ",\n"))\n  ]" : "\(member.value)")
+        }
+        return "{\n\(lines.joined(separator: ",\n"))\n}\n"
+    }
+}
+
 // Accessors for an entry of "peers" in the cluster file. Setting an equal address keeps its
 // spelling.
 extension JSONValue {
-    fileprivate init(id: UInt64, address: String) {
+    init(id: UInt64, address: String) {
         self = .object([])
         self["id"] = .number("\(id)")
         self["address"] = .string(address)
@@ -245,7 +254,7 @@ extension JSONValue {
         set { self["priority"] = newValue == 1 ? nil : .number("\(newValue)") }
     }
 
-    fileprivate var elements: [JSONValue] { if case .list(let all) = self { all } else { [] } }
+    var elements: [JSONValue] { if case .list(let all) = self { all } else { [] } }
 }
 
 extension PeerAddress {
@@ -254,7 +263,7 @@ extension PeerAddress {
             host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)")
     }
 
-    fileprivate func withPort(_ port: UInt16) -> PeerAddress? {
+    func withPort(_ port: UInt16) -> PeerAddress? {
         PeerAddress(host: host, port: port)
     }
 }

@@ -1,0 +1,103 @@
+internal import Raft
+internal import RaftAuthentication
+internal import RaftCommandLine
+internal import RaftConfiguration
+internal import RaftPOSIX
+
+extension Flag {
+    fileprivate static let size = Flag("--size", .required("N"), "the number of peers")
+    fileprivate static let demo = Flag("--demo", "turn probing off")
+}
+
+// These commands run in the checkout. `DevelopmentCluster` describes the files in `.run`.
+extension Command {
+    static let describePeers = Command(forScript: "peers", "describe the peers of a file") {
+        try $0.loadScriptFile().linesForScript()
+    }
+
+    /// Fails unless the running cluster can change to `cluster.json` without a stop, and otherwise
+    /// describes the peers after that change.
+    static let planChange = Command(
+        forScript: "plan", "check a change of the running cluster", flags: [.size]
+    ) { context in
+        let file = try context.loadScriptFile()
+        let running = try ClusterConfiguration.load(".run/running.json")
+        let size = try context.requestedSize()
+        let isReadByPeers =
+            FileUtilities.realPath(".run/cluster.json")
+            == FileUtilities.realPath(context.configurationPath)
+        if size == nil, isReadByPeers, file.size != running.peers.count {
+            throw CommandError(
+                "cluster.json now lists \(file.size) peers, and the cluster has "
+                    + "\(running.peers.count). To apply that, run \(context.script) resize \(file.size)",
+                status: .badConfiguration)
+        }
+        let derived = try file.resized(to: size ?? running.peers.count).withAbsoluteKeyFile()
+        if let reason = derived.reasonToStop(running) {
+            throw CommandError(
+                "\(reason). To apply that, run \(context.script) stop and then \(context.script)",
+                status: .badConfiguration)
+        }
+        return try derived.linesForScript()
+    }
+
+    /// Saves a version of `cluster.json` in `.run`, and prints the targets for the links
+    /// `running.json` and `cluster.json` there.
+    static let applyFile = Command(
+        forScript: "apply", "save the file that the peers will read", flags: [.size, .demo]
+    ) { context in
+        let file = try context.loadScriptFile()
+        let isDemo = context.arguments.has(.demo)
+        var derived = try file.resized(to: try context.requestedSize() ?? file.size)
+        // The demo shows an election timeout. With probing, the followers would notice a frozen
+        // leader before that timeout.
+        if isDemo { derived = try derived.withoutProbing() }
+        let name = "cluster-\(derived.size).json"
+        try derived.withAbsoluteKeyFile().save(as: ".run/\(name)")
+        // Let the peers read cluster.json itself, so that the user can edit it and send SIGHUP.
+        if derived.size == file.size, !isDemo { return ["\(name) ../cluster.json"] }
+        guard derived.relativeKeyFile != nil else { return ["\(name) \(name)"] }
+        // Keep the path of the key file relative. Otherwise the path would change in a resize, and
+        // the peers would mistake it for a new key file.
+        try derived.save(as: ".run/relative-key.json")
+        return ["\(name) relative-key.json"]
+    }
+
+    /// Prints the directory for the peers' data, which a cluster keeps from one start to the next.
+    ///
+    /// The data includes the membership, so peers with other ids get a directory of their own. The
+    /// script records the ids in the file `members` there.
+    static let chooseData = Command(forScript: "data", "choose the data directory") { context in
+        let file = try context.loadScriptFile()
+        let first = ".run/data/\(file.configuration.cluster)-\(file.size)"
+        var directory = first
+        var number = 1
+        while let bytes = try? FileUtilities.read("\(directory)/members", atMost: 1_024) {
+            let members = String(systemBytes: bytes).split(whereSeparator: \.isWhitespace)
+            if file.canContinue(fromMembers: members.map(String.init)) { break }
+            number += 1
+            directory = "\(first).\(number)"
+        }
+        return [directory]
+    }
+}
+
+extension CommandContext {
+    fileprivate func requestedSize() throws -> Int? {
+        try arguments.number(.size, in: 3...5).map { Int($0) }
+    }
+
+    /// Loads the cluster file, and throws unless the script can start its peers.
+    fileprivate func loadScriptFile() throws -> ScriptClusterFile {
+        let file = try ScriptClusterFile(
+            try ClusterConfiguration.contents(ofFile: configurationPath), named: configurationPath)
+        _ = try file.configuration.keyFile.map { try KeyFile.load($0) }
+        guard 3...5 ~= file.size else {
+            throw CommandError(
+                "\(configurationPath) must list 3 to 5 peers for this script, but lists \(file.size)",
+                status: .badConfiguration)
+        }
+        for peer in file.configuration.peers { _ = try file.localAddresses(of: peer) }
+        return file
+    }
+}

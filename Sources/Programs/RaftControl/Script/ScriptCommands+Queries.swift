@@ -1,0 +1,100 @@
+internal import Raft
+internal import RaftClient
+internal import RaftCommandLine
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftWire
+
+extension Command {
+    /// Prints `LEADER TERM`.
+    static let awaitAgreement = Command(
+        forScript: "agreement", "wait until all peers follow the same leader"
+    ) { context in
+        let (found, _) = try context.makeClient().waitForLeader(until: context.deadline) {
+            found, view in view.listedIDs.allSatisfy { view.report(of: $0)?.leaderAndTerm == found }
+        }
+        guard let found else {
+            throw CommandError(
+                "the peers do not agree on a leader after \(context.timeout.inWords); "
+                    + "\(context.script) logs says why")
+        }
+        return ["\(found.leader) \(found.term)"]
+    }
+
+    /// Prints `LEADER STATE REASON`, where the state is as in `raftctl state --json`.
+    ///
+    /// Without a service, it waits until the leader holds the lease, and prints only `LEADER`.
+    static let awaitService = Command(
+        forScript: "service", "wait until the leader has tried to start the service"
+    ) { context in
+        let (found, view) = try context.makeClient().waitForLeader(until: context.deadline) {
+            _, view in
+            guard let state = view.leaderReport?.command?.state else {
+                return view.leaderReport?.holdsLease == true
+            }
+            return [.running, .backingOff, .cannotStart].contains(state)
+        }
+        guard let found else {
+            throw CommandError(
+                "no leader is ready after \(context.timeout.inWords); see \(context.script) logs")
+        }
+        guard let command = view.leaderReport?.command else { return ["\(found.leader)"] }
+        return ["\(found.leader) \(command.state.rawValue) \(command.reason?.printable ?? "")"]
+    }
+
+    static let findFollower = Command(forScript: "follower", "print the id of a follower") {
+        context in
+        let view = try context.makeClient().fetchClusterView(until: context.deadline)
+        guard let id = view.ids(where: { $0.role == .follower }).first else {
+            throw CommandError("no follower answers; \(context.script) status says why")
+        }
+        return ["\(id)"]
+    }
+
+    static let listMembers = Command(forScript: "members", "print the members' ids in one line") {
+        context in
+        let view = try context.makeClient().fetchClusterView(until: context.deadline)
+        return [view.members.map(\.description).joined(separator: " ")]
+    }
+
+    /// Prints `LEADER TERM`, why that leader was elected, and how long there was no leader.
+    static let lastElection = Command(forScript: "election", "describe the latest election") {
+        context in
+        let client = try context.makeClient()
+        let replies = try client.fetchReplies(to: .leaderChanges(after: 0), until: context.deadline)
+        guard let tenure = client.configuration.timeline(of: replies)?.tenures.last else {
+            throw CommandError("the peers remember no leader; see \(context.script) logs")
+        }
+        let leadership = "\(tenure.leadership.leader) \(tenure.leadership.term)"
+        return [leadership, tenure.causeInDemo, tenure.gapInDemo]
+    }
+
+    static let servePage = Command(
+        forScript: "page", "serve the live page, and print its URL", flags: serve.syntax.flags
+    ) { context in
+        _ = try serveOneCluster(context, beforeURL: "")
+        return []
+    }
+}
+
+extension LeaderTimeline.Tenure {
+    /// How the peers of the demo found out that they needed this leader.
+    fileprivate var causeInDemo: String {
+        switch cause.flatMap(ElectionCause.init) {
+        // Probing is off, so only the leader's guard process can have reported its death.
+        case .refused: "its guard process saw it die and sent TimeoutNow, so nobody had to time out"
+        case .timeout: "nobody told the others: they heard no heartbeat for an election timeout"
+        case .firstStart, .silent, .deposed, .leadershipTransfer, nil:
+            "raftctl history gives the cause of the election as \"\(cause ?? "unknown")\""
+        }
+    }
+
+    fileprivate var gapInDemo: String {
+        guard let gap else { return "an unknown time" }
+        return switch gapBound {
+        case .atMost: "at most \(gap.milliseconds) ms"
+        case .atLeast: "at least \(gap.milliseconds) ms"
+        case nil: "\(gap.milliseconds) ms"
+        }
+    }
+}
