@@ -4,6 +4,7 @@
 # The script keeps its files in the directory .run, next to the script:
 #
 #   ID.log, ID.pid, data/  the log, the process id and the data directory of each peer
+#   all.log                the peers' own log lines, in the order in which they were written
 #   cluster-N.json         cluster.json as it was last applied, with exactly N peers
 #   running.json           a link to the cluster-N.json of the running cluster
 #   cluster.json           the link that the peers read; its path also identifies their processes
@@ -12,7 +13,19 @@
 # Only the commands start, demo, restart and resize read the checkout's cluster.json, so the other
 # commands can still reach the peers after a bad edit. raftctl also uses the files in .run to find
 # the cluster (see DevelopmentCluster.swift).
-set -euo pipefail
+#
+# The script parses no JSON. It leaves that to hidden commands of raftctl (see ScriptCommands.swift).
+
+# Any shell must be able to read the lines up to `esac`.
+case ${BASH_VERSION:-none} in
+none | [0-3].* | 4.[0-3].*)
+    if [ -z "${BASH_VERSION:-}" ] && command -v bash >/dev/null; then exec bash -- "$0" "$@"; fi
+    echo "run-cluster.sh: needs bash 4.4 or later, but found ${BASH_VERSION:-none}" >&2
+    exit 69
+    ;;
+esac
+# Under the name sh, bash starts in its POSIX mode.
+set -euo pipefail +o posix
 shopt -s nullglob
 user_locale=${LC_ALL:-}
 export LC_ALL=C
@@ -29,9 +42,9 @@ programs=(raftd raftctl)
 # The service, which is the user's command that runs on the leader, and its working directory.
 service=()
 service_directory=$PWD
-# The ids of the cluster's peers, and the address of each id.
+# The ids of the cluster's peers and, for each id, its port and its addresses in /proc/net/udp.
 ids=()
-declare -A addresses=()
+declare -A ports=() sockets=()
 
 usage() {
     cat <<EOF
@@ -112,6 +125,15 @@ is_one_of() {
     return 1
 }
 
+# Repeats a command until it succeeds. `$1` is the number of seconds after which to give up.
+retry_for() {
+    local deadline=$((SECONDS + $1))
+    until "${@:2}"; do
+        ((SECONDS <= deadline)) || return 1
+        sleep 0.01
+    done
+}
+
 # The programs ----------------------------------------------------------------------------------
 
 # Succeeds if the directory `$1` has the programs, and no source file is newer than the file `$2`.
@@ -138,25 +160,15 @@ show_progress() {
     fi
     while IFS= read -r line; do
         print_line "$line"
-        if [[ $line == \[[0-9]* ]]; then printf '\r\e[K%s' "${line:0:70}" >&2; fi
+        if [[ $line == \[* ]]; then printf '\r\e[K%s' "${line:0:70}" >&2; fi
     done
     printf '\r\e[K' >&2
-}
-
-# Runs a build, and prints its output only if it fails. After a successful build, the compiler's
-# remarks would only confuse the user.
-run_quietly() {
-    local output
-    if ! output=$("$@" 2>&1 | show_progress); then
-        print_line "$output"
-        return 1
-    fi
 }
 
 # Sets `bin` to a directory with up-to-date programs. If there is none, builds the programs in debug
 # mode, which compiles faster.
 build() {
-    local targets names='raftd and raftctl' stamp=$run_dir/built
+    local targets output names='raftd and raftctl' stamp=$run_dir/built
     if [[ $command == play ]]; then
         names='the playground'
         # A plain build leaves raftplay out, so its timestamp says nothing about raftplay.
@@ -168,6 +180,7 @@ build() {
     if is_built "$bin" "$stamp"; then return; fi
     command -v swift >/dev/null ||
         fail 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
+    require_own_files "$run_dir" -maxdepth 0
     if [[ -x $bin/raftd ]]; then
         print_line "${dim}Building $names, if anything has changed.$reset" >&2
     else
@@ -176,7 +189,9 @@ build() {
     # Create the timestamp file before the build, so that an edit during the build counts as newer.
     touch "$run_dir/building.$$"
     targets=$(IFS=, && print_line "${programs[*]}")
-    if ! run_quietly env RAFT_ONLY="$targets" swift build --package-path "$checkout" >&2; then
+    # After a successful build, the compiler's remarks would only confuse the user.
+    if ! output=$(RAFT_ONLY=$targets swift build --package-path "$checkout" 2>&1 | show_progress); then
+        print_line "$output" >&2
         rm "$run_dir/building.$$"
         fail 70 "$names could not be built; see above"
     fi
@@ -188,178 +203,54 @@ require_raftctl() { [[ -x $bin/raftctl ]] || build; }
 
 # Runs raftctl as a user in the checkout would, so that the script and the user see the same
 # cluster.
-run_raftctl() { env --chdir="$checkout" --unset=RAFT_CONFIG "$bin/raftctl" "$@"; }
+run_raftctl() (
+    cd -- "$checkout"
+    unset RAFT_CONFIG
+    exec "$bin/raftctl" "$@"
+)
 
-# JSON ------------------------------------------------------------------------------------------
-
-# Sets the array `items` to the members of a JSON object or the elements of a JSON array, without
-# the white space between their tokens. It does not validate the JSON, because raftctl does that.
-split_json() {
-    local rest=$1 token item='' depth=0
-    local next_token='"([^"\\]|\\.)*"|[][{}:,]|[-+.[:alnum:]]+'
-    items=()
-    while [[ $rest =~ $next_token ]]; do
-        token=${BASH_REMATCH[0]}
-        rest=${rest#*"$token"}
-        if [[ $token == [\]\}] ]]; then depth=$((depth - 1)); fi
-        if ((depth > 1)) || [[ $depth == 1 && $token != , ]]; then
-            item+=$token
-        elif [[ -n $item ]]; then
-            items+=("$item")
-            item=''
-        fi
-        if [[ $token == [\[\{] ]]; then depth=$((depth + 1)); fi
-    done
-}
-
-# Prints the value of the member `$1` of the JSON object `$2`, without quotation marks. Prints
-# nothing if the member is missing or null.
-json_value() {
-    local items member value
-    split_json "$2"
-    for member in "${items[@]}"; do
-        if [[ $member == "\"$1\":"* && $member != "\"$1\":null" ]]; then
-            value=${member#*:}
-            value=${value#\"}
-            print_line "${value%\"}"
-            return 0
-        fi
-    done
+# Runs a hidden command of raftctl, and sets `answer` to its output. Exits if the command fails.
+ask_raftctl() {
+    answer=$(run_raftctl run-cluster --script "$script" "$@" 2>&1) || fail $? "${answer#raftctl: }"
 }
 
 # The configuration -----------------------------------------------------------------------------
 
-# Prints the id and the address of each peer of a configuration, one peer per line.
-peers_in() {
-    local items entry
-    split_json "$(json_value peers "$1")"
-    for entry in "${items[@]}"; do
-        print_line "$(json_value id "$entry") $(json_value address "$entry")"
-    done
-}
-
-# Succeeds if the host `$1` is this machine. Also succeeds if no tool can list the machine's
-# addresses, because raftd will then report a wrong address itself.
-is_local() {
-    local host=${1//[][]/} local_addresses address
-    if [[ $host =~ ^(127\.[0-9.]+|::1|localhost)$ ]]; then return 0; fi
-    local_addresses=$(ip -o address 2>/dev/null || hostname -I 2>/dev/null) || return 0
-    for address in "${host%\%*}" $(getent ahosts "$host" | cut -d ' ' -f 1); do
-        if [[ $address =~ ^127\.[0-9.]+$ || " ${local_addresses//\// } " == *" $address "* ]]; then return 0; fi
-    done
-    return 1
-}
-
-# Sets `file_text` and `file_checksum` from cluster.json. Exits if a peer is on another machine.
-read_cluster_file() {
-    local file=$checkout/cluster.json id address
+# Sets `file_checksum` from cluster.json.
+read_checksum() {
+    local file=$checkout/cluster.json
     [[ -e $file ]] || fail 78 "$(display_path "$file") is missing; git can restore it"
     [[ -f $file && -r $file ]] || fail 78 "$(display_path "$file") cannot be read"
     file_checksum=$(cksum <"$file")
-    # raftd also accepts UTF-16, because some Windows editors save files in that encoding.
-    case $(od -An -tx1 -N2 "$file") in
-    ' ff fe' | ' fe ff') file_text=$(iconv -f UTF-16 -t UTF-8 "$file" || true) ;;
-    *) file_text=$(tr -d '\0' <"$file") ;;
-    esac
-    while read -r id address; do
-        if [[ $address =~ ^(.+):[0-9]+$ ]] && ! is_local "${BASH_REMATCH[1]}"; then
-            fail 78 "peer $id in $(display_path "$file") is at $address, which is not on this machine." \
-                "This script starts all peers here, so give them addresses such as 127.0.0.1:7001"
-        fi
-    done < <(peers_in "$file_text")
 }
 
-# Sets `file_size` to the number of peers in cluster.json. Exits if the file cannot be used.
-check_cluster_file() {
-    local file=$checkout/cluster.json output status=0
-    # If the cluster file or its key file has an error, raftctl describes it and exits with 78.
-    output=$(run_raftctl --config cluster.json --timeout 1ms leader 2>&1) || status=$?
-    if ((status == 78)); then
-        output=${output#raftctl: }
-        fail 78 "${output%; name another file*}"
-    fi
-    file_size=$(peers_in "$file_text" | wc -l)
-    ((file_size >= 3 && file_size <= 5)) ||
-        fail 78 "$(display_path "$file") must list 3 to 5 peers for this script, but lists $file_size"
-}
-
-# Prints the `peers` entries for a cluster of `$1` peers, one per line. The first entries come from
-# cluster.json. If the file has too few, the others get the ids and ports after its highest ones.
-derive_peers() {
-    local items count id address highest_id=0 highest_port=0 host
-    split_json "$(json_value peers "$file_text")"
-    printf '%s\n' "${items[@]:0:$1}"
-    while read -r id address; do
-        host=${address%:*}
-        if ((id > highest_id)); then highest_id=$id; fi
-        if ((10#${address##*:} > highest_port)); then highest_port=$((10#${address##*:})); fi
-    done < <(peers_in "$file_text")
-    for ((count = 1; count <= $1 - file_size; count++)); do
-        printf '{"id":%d,"address":"%s:%d"}\n' $((highest_id + count)) "$host" $((highest_port + count))
-    done
-}
-
-# Prints a version of cluster.json that lists exactly `$1` peers, to be saved in .run. A cluster of
-# five must be configured with five peers, or they would compute the wrong majority.
-derive_configuration() {
-    local items member directory=${checkout//\\/\\\\}
-    directory=${directory//\"/\\\"}
-    print_line '{'
-    split_json "$file_text"
-    for member in "${items[@]}"; do
-        case $member in
-        '"peers":'*) continue ;;
-        '"probing":'*) if [[ $command == demo ]]; then continue; fi ;;
-        '"keyFile":"'[!/]*) member="\"keyFile\":\"$directory/${member#*:\"}" ;;
-        esac
-        print_line "  $member,"
-    done
-    # The demo shows an election timeout. With probing, the followers would notice a frozen leader
-    # before that timeout.
-    if [[ $command == demo ]]; then print_line '  "probing":false,'; fi
-    print_line '  "peers":['
-    derive_peers "$1" | sed 's/^/    /; $!s/$/,/'
-    print_line '  ]'
-    print_line '}'
-}
-
-# Saves the derived configuration `$1`, which the peers read at their next start or SIGHUP.
-write_configuration() {
-    local name key target
-    name=cluster-$(peers_in "$1" | wc -l).json
-    print_line "$1" >"$run_dir/$name.new"
-    mv "$run_dir/$name.new" "$run_dir/$name"
-    ln -sfn "$name" "$run_dir/running.json"
-    load_configuration
-    key=$(json_value keyFile "$file_text")
-    if ((size == file_size)) && [[ $command != demo ]]; then
-        # Let the peers read cluster.json itself, so that the user can edit it and send SIGHUP.
-        target=../cluster.json
-    elif [[ $key == [!/]* ]]; then
-        # Keep the path of the key file relative. Otherwise the path would change in a resize, and
-        # the peers would mistake it for a new key file.
-        target=relative-key.json
-        {
-            print_line "{\"keyFile\":\"$key\","
-            sed '1d; /^  "keyFile":/d' "$run_dir/$name"
-        } >"$run_dir/$target"
-    else
-        target=$name
-    fi
-    ln -sfn "$target" "$run_dir/cluster.json"
-    applied_checksum=$file_checksum
-}
-
-# Sets `configuration`, `ids`, `addresses` and `size` to those of the running cluster.
-load_configuration() {
-    local id address
-    configuration=$(<"$run_dir/running.json")
+# Sets `key_file`, `ids`, `ports`, `sockets` and `size` from a hidden command of raftctl.
+load_peers() {
+    local id port addresses
+    ask_raftctl "$@"
     ids=()
-    while read -r id address; do
-        ids+=("$id")
-        addresses[$id]=$address
-    done < <(peers_in "$configuration")
+    {
+        IFS= read -r key_file
+        while read -r id port addresses; do
+            ids+=("$id")
+            ports[$id]=$port
+            sockets[$id]=$addresses
+        done
+    } <<<"$answer"
+    printf -v key_file '%b' "$key_file"
     size=${#ids[@]}
+}
+
+load_running_peers() { load_peers peers --config .run/running.json; }
+
+# Saves cluster.json with `$1` peers, or with its own if `$1` is empty. The peers read the result at
+# their next start or SIGHUP. Further arguments are passed to raftctl.
+apply_cluster_file() {
+    ask_raftctl apply --config cluster.json ${1:+--size "$1"} "${@:2}"
+    ln -sfn "${answer% *}" "$run_dir/running.json"
+    ln -sfn "${answer#* }" "$run_dir/cluster.json"
+    applied_checksum=$file_checksum
+    load_running_peers
 }
 
 save_settings() {
@@ -367,90 +258,44 @@ save_settings() {
         >"$run_dir/settings"
 }
 
-load_settings() {
+# Loads the settings of the cluster that was started and has not been stopped, and sets `ids` to its
+# members. Exits if there is no such cluster. This needs neither raftctl nor cluster.json.
+require_cluster() {
     local settings
+    if [[ ! -r $run_dir/running.json || ! -r $run_dir/settings ]]; then
+        [[ -n $(running_ids) ]] || fail 1 "no cluster is running; $script starts one"
+        require_own_peers
+        fail 1 "peers are running, but their files in $(display_path "$run_dir") are gone; $script stop stops them"
+    fi
     mapfile -d '' -t settings <"$run_dir/settings"
     bin=${bin:-${settings[0]}}
     data=${settings[1]}
     applied_checksum=${settings[2]}
     service_directory=${settings[3]}
     service=("${settings[@]:4}")
-}
-
-# Loads the configuration and the settings of the cluster that was started and has not been stopped.
-# Exits if there is no such cluster.
-require_cluster() {
-    if [[ -r $run_dir/running.json && -r $run_dir/settings ]]; then
-        load_configuration
-        load_settings
-    elif [[ -n $(running_ids) ]]; then
-        fail 1 "peers are running, but their files in $(display_path "$run_dir") are gone; $script stop stops them"
-    else
-        fail 1 "no cluster is running; $script starts one"
-    fi
-}
-
-# Prints the setting `$1` of the configuration `$2`, or its default value.
-setting() {
-    local value
-    value=$(json_value "$1" "$2")
-    case $1 in
-    heartbeatMilliseconds) print_line "${value:-100}" ;;
-    electionTimeoutMilliseconds) print_line "${value:-[300,600]}" ;;
-    *) print_line "$value" ;;
-    esac
-}
-
-# Exits unless the running cluster can change to the derived configuration `$1` without a stop.
-check_change() {
-    local key shared file advice="To apply that, run $script stop and then $script"
-    file=$(display_path "$checkout/cluster.json")
-    for key in cluster heartbeatMilliseconds electionTimeoutMilliseconds keyFile; do
-        [[ $(setting "$key" "$1") == "$(setting "$key" "$configuration")" ]] ||
-            fail 78 "\"$key\" has changed in $file, and all peers must agree on it. $advice"
-    done
-    # Peers may either join or leave in one change, and the remaining peers must keep their
-    # addresses.
-    shared=$({ peers_in "$1" && peers_in "$configuration"; } | sort | uniq -d | wc -l)
-    ((shared == size || shared == $(peers_in "$1" | wc -l))) ||
-        fail 78 "the ids or addresses in $file differ from those of the running peers. $advice"
+    { read -ra ids <"$data/members"; } 2>/dev/null || true
 }
 
 # The processes ---------------------------------------------------------------------------------
 
-# Prints the peer id of the process `$1`. Fails if the process is not one of this script's peers.
-peer_of_process() {
-    local arguments
-    { mapfile -d '' -t arguments <"/proc/$1/cmdline"; } 2>/dev/null || return 1
-    [[ ${arguments[0]:-} == */raftd && ${arguments[*]:1:3} == "--config $run_dir/cluster.json --id" ]] ||
-        return 1
-    print_line "${arguments[4]}"
-}
-
 # Prints the id and the pid of each running peer. This works even if the files in .run are gone.
 peer_processes() {
-    local path pid id
+    local path arguments
     for path in $(grep -lsxzF -- "$run_dir/cluster.json" /proc/[0-9]*/cmdline || true); do
-        pid=${path//[^0-9]/}
-        if id=$(peer_of_process "$pid"); then print_line "$id $pid"; fi
+        { mapfile -d '' -t arguments <"$path"; } 2>/dev/null || continue
+        if [[ ${arguments[0]:-} == */raftd && ${arguments[*]:1:3} == "--config $run_dir/cluster.json --id" ]]; then
+            print_line "${arguments[4]} ${path//[^0-9]/}"
+        fi
     done
 }
 
 # Prints the ids of the running peers.
 running_ids() { peer_processes | cut -d ' ' -f 1 | sort -nu; }
 
-# Prints the pid of the running peer `$1`. Searches all processes if the pid file is wrong or
-# missing.
-pid_of() {
-    local pid=''
-    { read -r pid <"$run_dir/$1.pid"; } 2>/dev/null || true
-    if [[ ! $pid =~ ^[0-9]+$ || $(peer_of_process "$pid") != "$1" ]]; then
-        pid=$(peer_processes | awk -v id="$1" '$1 == id && !found++ { print $2 }')
-    fi
-    # The status must be explicit. In a trap, a bare `return` gives the status from before the trap.
-    [[ -n $pid ]] || return 1
-    print_line "$pid"
-}
+# Prints the pid of the running peer `$1`, or fails if there is none.
+pid_of() { peer_processes | awk -v id="$1" '$1 == id && !found++ { print $2 } END { exit !found }'; }
+
+has_exited() { ! pid_of "$1" >/dev/null; }
 
 is_frozen() {
     local pid
@@ -479,97 +324,59 @@ resume_session() {
 # Each peer gets its own session, so that the terminal's input and signals reach only this script.
 # `bin` is added to PATH, so that the service can find raftctl.
 start_peers() {
-    local id key keys=()
+    local id
     local -A child=()
-    # Pass the key file explicitly. raftd would resolve a relative path from the directory of the
-    # link in .run, and not from that of cluster.json.
-    key=$(json_value keyFile "$configuration")
-    if [[ -n $key ]]; then keys=(--key-file "$(LC_ALL=C.UTF-8 printf '%b' "${key//\\\"/\"}")"); fi
+    require_free_ports "$@"
     for id in "$@"; do
-        setsid env --chdir="$service_directory" LC_ALL="$user_locale" PATH="$bin:$PATH" \
-            "$bin/raftd" --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" "${keys[@]}" \
-            ${service[0]+--} "${service[@]}" \
-            >>"$run_dir/$id.log" 2>&1 </dev/null 9>&- &
+        # Pass the key file explicitly. raftd would resolve a relative path from the directory of
+        # the link in .run, and not from that of cluster.json.
+        (
+            cd -- "$service_directory"
+            LC_ALL=$user_locale PATH=$bin:$PATH exec setsid "$bin/raftd" \
+                --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" \
+                --log-copy "$run_dir/all.log" ${key_file:+--key-file "$key_file"} \
+                ${service[0]+--} "${service[@]}"
+        ) >>"$run_dir/$id.log" 2>&1 </dev/null 9>&- &
         child[$id]=$!
         disown $!
         printf '%s\n' $! >"$run_dir/$id.pid"
     done
     for id in "$@"; do
-        until is_listening "${child[$id]}" "$id"; do
-            kill -0 "${child[$id]}" 2>/dev/null || report_failed_start "$id"
+        while is_port_free "$id"; do
+            kill -0 "${child[$id]}" 2>/dev/null ||
+                fail 1 "peer $id did not start: $(sed -n '$s/^\(raftd: \)\?//p' "$run_dir/$id.log")"
             sleep 0.01
         done
     done
 }
 
-# Succeeds if the process `$1` has bound the socket of the peer `$2`.
-is_listening() {
-    local inode
-    for inode in $(sockets_at "${addresses[$2]}"); do
-        if [[ -n $(find "/proc/$1/fd" -lname "socket:\[$inode\]" 2>/dev/null) ]]; then return; fi
-    done
-    return 1
+# Prints the inode of a socket that is bound to the address of the peer `$1`, if there is one.
+socket_at() {
+    awk -v addresses=" ${sockets[$1]} " 'index(addresses, " " $2 " ") { print $10; exit }' \
+        /proc/net/udp /proc/net/udp6 2>/dev/null || true
 }
 
-# Exits if a process has already bound the port of the address `$1`.
-fail_if_port_taken() {
-    local holder
-    holder=$(describe_port_holder "$1")
-    [[ -z $holder ]] ||
-        fail 71 "port ${1##*:} is taken by $holder; stop that first, or change the addresses in" \
+is_port_free() { [[ -z $(socket_at "$1") ]]; }
+
+# Exits if a process holds the port of one of the given peers. It waits for a moment, because the
+# guard process of a killed peer keeps the port until it has told the other peers.
+require_free_ports() {
+    local id descriptor pid arguments holder='a process that this user cannot inspect'
+    for id in "$@"; do
+        if retry_for 1 is_port_free "$id"; then continue; fi
+        descriptor=$(find /proc/[0-9]*/fd -lname "socket:\[$(socket_at "$id")\]" -print -quit 2>/dev/null || true)
+        if [[ $descriptor =~ ^/proc/([0-9]+)/ ]]; then
+            pid=${BASH_REMATCH[1]}
+            arguments=$(tr '\0\n' '  ' 2>/dev/null <"/proc/$pid/cmdline" || true)
+            holder="process $pid (${arguments:0:70})"
+        fi
+        fail 71 "port ${ports[$id]} is taken by $holder; stop that first, or change the addresses in" \
             "$(display_path "$checkout/cluster.json")"
-}
-
-# Prints why the peer `$1` did not start, and exits with the matching status.
-report_failed_start() {
-    local line
-    fail_if_port_taken "${addresses[$1]}"
-    line=$(tail -n 1 "$run_dir/$1.log")
-    fail 1 "peer $1 did not start: ${line#raftd: }"
-}
-
-# Prints the inodes of the sockets bound to an address's UDP port, one per line. For an IPv4
-# address, only sockets bound to that address or to the wildcard count.
-sockets_at() {
-    local host=${1%:*} hex_address='' part
-    if [[ $host =~ ^[0-9.]+$ ]]; then
-        for part in ${host//./ }; do hex_address=$(printf '%02X' "$part")$hex_address; done
-    fi
-    awk -v port=":$(printf '%04X' "${1##*:}")" -v hex_address="$hex_address" '
-        substr($2, length($2) - 4) != port { next }
-        { at = substr($2, 1, length($2) - 5) }
-        hex_address == "" || at == hex_address || at ~ /^0+$/ { print $10 }' \
-        /proc/net/udp /proc/net/udp6 2>/dev/null
-}
-
-# Describes the process that holds an address's UDP port; prints nothing if the port is free.
-describe_port_holder() {
-    local inode descriptor pid command
-    read -r inode < <(sockets_at "$1") || return 0
-    descriptor=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" -print -quit 2>/dev/null || true)
-    pid=${descriptor#/proc/}
-    pid=${pid%%/*}
-    if [[ -z $pid ]]; then
-        printf 'a process of another user'
-        return
-    fi
-    command=$(tr '\0\n' '  ' 2>/dev/null <"/proc/$pid/cmdline" || true)
-    printf 'process %s (%s)' "$pid" "${command:0:70}"
-}
-
-# Waits until the process of the peer `$1` has exited. Fails after `$2` seconds.
-await_exit() {
-    local deadline=$(($(now_in_milliseconds) + $2 * 1000))
-    while pid_of "$1" >/dev/null; do
-        (($(now_in_milliseconds) < deadline)) || return 1
-        sleep 0.01
     done
 }
-
-now_in_milliseconds() { print_line $((${EPOCHREALTIME/[.,]/} / 1000)); }
 
 # Asks the given peers to stop, and kills those that have not stopped after 15 s. The limit is that
-# long because a service may take 10 s to stop.
+# long because a service may take 10 s to stop. Exits if a peer survives, and keeps its files.
 stop_peers() {
     local id pid
     for id in "$@"; do
@@ -580,11 +387,11 @@ stop_peers() {
         fi
     done
     for id in "$@"; do
-        if ! await_exit "$id" 2; then
+        if ! retry_for 2 has_exited "$id"; then
             print_line "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$reset" >&2
-            if ! await_exit "$id" 13 && pid=$(pid_of "$id"); then
+            if ! retry_for 13 has_exited "$id" && pid=$(pid_of "$id"); then
                 kill -KILL "$pid" 2>/dev/null || true
-                await_exit "$id" 1 || true
+                retry_for 5 has_exited "$id" || fail 1 "peer $id (process $pid) does not end"
             fi
         fi
         rm -f "$run_dir/$id.pid" "$run_dir/$id.frozen"
@@ -599,10 +406,31 @@ reload_peers() {
     done
 }
 
+# Exits if this user may not send signals to a running peer, as after a start with sudo.
+require_own_peers() {
+    local id pid owner
+    while read -r id pid; do
+        if ! kill -0 "$pid" 2>/dev/null && owner=$(stat -c %U "/proc/$pid" 2>/dev/null); then
+            fail 77 "peer $id (process $pid) belongs to $owner; run this command as that user, or with sudo"
+        fi
+    done < <(peer_processes)
+}
+
+# Creates .run, and exits unless this user may write to the files that `find` lists for the arguments.
+require_own_files() {
+    local file
+    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be created"
+    file=$(find -H "$@" ! -type l ! -writable -print -quit 2>/dev/null || true)
+    [[ -z $file ]] ||
+        fail 77 "cannot write to $(display_path "$file"), which belongs to $(stat -c %U "$file"); use sudo," \
+            "or take the files over with: sudo chown -R $(id -un) $(display_path "$run_dir")"
+}
+
 # Takes the lock that keeps two runs of this script from changing the cluster at once. Exits if the
 # other run does not release it within 3 s.
 lock() {
-    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be created"
+    require_own_peers
+    require_own_files "$run_dir" "$run_dir"/{lock,*.pid,*.frozen} -maxdepth 0
     exec 9>>"$run_dir/lock"
     flock -w 3 9 || fail 75 "$(<"$run_dir/lock") is still running; wait for it, or interrupt it"
     printf '%s %s (process %d)\n' "$script" "$command" $$ >"$run_dir/lock"
@@ -610,37 +438,22 @@ lock() {
 
 # Queries to the peers ----------------------------------------------------------------------------
 
-# Waits for a leader that a majority agrees on, and sets `leader` and `term`. The arguments are
-# passed to `raftctl wait`.
+# Waits for a leader that a majority agrees on, and sets `leader`. The arguments are passed to
+# `raftctl wait`.
 await_leader() {
     local output status=0
-    output=$(run_raftctl wait --json "$@" 2>&1) || status=$?
+    output=$(run_raftctl wait "$@" 2>&1) || status=$?
     # Status 78 is a configuration error, such as a missing key file. It does not mean that there is
     # no leader.
     if ((status == 78)); then fail 78 "${output#raftctl: }"; fi
     ((status == 0)) || return 1
-    output=$(grep '^{' <<<"$output")
-    leader=$(json_value id "$output")
-    term=$(json_value term "$output")
-}
-
-# Prints the id of a peer that reports that it is a follower.
-find_follower() {
-    local items report
-    split_json "$(run_raftctl state --json 2>/dev/null)"
-    for report in "${items[@]}"; do
-        if [[ $(json_value role "$report") == follower ]]; then
-            json_value id "$report"
-            return 0
-        fi
-    done
-    return 1
+    # The last line is the leader's id and address.
+    read -r leader _ <<<"${output##*$'\n'}"
 }
 
 # Sets `peer` to the id of a peer of the running cluster. `$1` is an id, "leader" or "follower".
 require_peer() {
     local alive
-    require_cluster
     mapfile -t alive < <(running_ids)
     case $1 in
     leader)
@@ -651,7 +464,8 @@ require_peer() {
         ;;
     follower)
         require_raftctl
-        peer=$(find_follower) || fail 1 "no follower answers; $script status says why"
+        ask_raftctl follower
+        peer=$answer
         ;;
     *)
         is_one_of "$1" "${ids[@]}" "${alive[@]}" ||
@@ -666,41 +480,31 @@ require_process() {
     pid=$(pid_of "$peer") || fail 1 "peer $peer is not running; $script restart $peer starts it"
 }
 
+# Sets `peer` and `pid` to those of the running peer that `$1` names.
+require_running_peer() {
+    require_cluster
+    require_peer "$1"
+    require_process
+}
+
 # Waits until all peers follow the same leader, and sets `leader` and `term`.
 await_agreement() {
-    local deadline=$((SECONDS + 15))
-    until await_leader && (($(run_raftctl state --json | grep -cE "\"leader\":${leader}[,}]") == size)); do
-        ((SECONDS < deadline)) ||
-            fail 1 "the peers do not agree on a leader after 15 s; $script logs says why"
-        sleep 0.02
-    done
+    ask_raftctl agreement --timeout 15s
+    read -r leader term <<<"$answer"
 }
 
 # Waits until the leader has started the service. Without a service, waits until the leader holds
 # the lease, which is its time-limited right to run one. Exits if the service cannot be started, and
 # sets `service_status_text` if the service has already exited.
 await_service() {
+    local state reason
     service_status_text=''
-    if ((${#service[@]} == 0)); then
-        run_raftctl --timeout 5000 wait --here "$leader" >/dev/null || true
-        return
-    fi
-    local deadline=$((SECONDS + 15)) report
-    while true; do
-        report=$(run_raftctl state --json || true)
-        case $report in
-        *'"state":"cannot-start"'*)
-            fail 69 "$(sed -n 's/.*\(cannot start .*\); retrying.*/\1/p;T;q' "$run_dir/$leader.log")"
-            ;;
-        *'"state":"running"'*) return ;;
-        *'"state":"backing-off"'*)
-            service_status_text=", which has exited; see $script logs"
-            return
-            ;;
-        esac
-        ((SECONDS < deadline)) || fail 1 "peer $leader does not start the service; see $script logs"
-        sleep 0.02
-    done
+    ask_raftctl service --timeout 15s
+    read -r leader state reason <<<"$answer"
+    case $state in
+    cannot-start) fail 69 "cannot start ${service[0]}: $reason" ;;
+    backing-off) service_status_text=", which has exited; see $script logs" ;;
+    esac
 }
 
 # The commands ------------------------------------------------------------------------------------
@@ -724,55 +528,31 @@ clean_up() {
     stop_cluster || true
 }
 
-# Succeeds if the peers in `ids` can continue with the data in the directory `$1`. They can if they
-# are the last members of that data, with peers either added or removed. For example, data of the
-# members 1, 2 and 3 can be used by peers 1 to 5, but not by peers 2, 3 and 4.
-can_use_data() {
-    local members id shared=0
-    [[ -e $1/members ]] || return 0
-    read -ra members <"$1/members"
-    for id in "${ids[@]}"; do
-        if is_one_of "$id" "${members[@]}"; then shared=$((shared + 1)); fi
-    done
-    ((shared == size || shared == ${#members[@]}))
-}
-
 record_members() {
     mkdir -p "$data"
     print_line "${ids[*]}" >"$data/members"
 }
 
-# Sets `data` to the cluster's data directory. A cluster keeps its data from one start to the next.
-# The data includes the membership, so peers with other ids get a directory of their own.
-choose_data_directory() {
-    local first number=1
-    first=$run_dir/data/$(json_value cluster "$configuration")-$size
-    data=$first
-    until can_use_data "$data"; do
-        number=$((number + 1))
-        data=$first.$number
-    done
-    record_members
-}
-
 # Starts `$1` peers, or those of cluster.json if `$1` is empty, and waits for a leader. The peers
-# are stopped when the script exits, unless the caller clears the EXIT trap.
+# are stopped when the script exits, unless the caller clears the EXIT trap. Further arguments are
+# passed to `apply_cluster_file`.
 start_cluster() {
     fail_if_running
-    read_cluster_file
-    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be created"
+    require_own_files "$run_dir"
+    read_checksum
     build
     lock
     fail_if_running
-    check_cluster_file
     trap clean_up EXIT
     trap 'exit 130' INT
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
+    apply_cluster_file "$@"
     rm -f "$run_dir"/*.log "$run_dir"/*.pid "$run_dir"/*.frozen
-    write_configuration "$(derive_configuration "${1:-$file_size}")"
-    choose_data_directory
+    ask_raftctl data --config .run/running.json
+    data=$checkout/$answer
+    record_members
     save_settings
     start_peers "${ids[@]}"
     await_leader --timeout 15s || fail 1 "no leader after 15 s; $script logs says why"
@@ -826,26 +606,18 @@ stop() {
     esac
 }
 
-print_pid() {
-    require_peer "$1"
-    require_process
-    print_line "$pid"
-}
-
 kill_peer() {
     lock
-    require_peer "$1"
-    require_process
+    require_running_peer "$1"
     kill -KILL "$pid"
-    await_exit "$peer" 5 || fail 1 "process $pid does not end"
+    retry_for 5 has_exited "$peer" || fail 1 "process $pid does not end"
     rm -f "$run_dir/$peer.frozen"
     print_line "Killed peer $peer (process $pid)."
 }
 
 freeze() {
     lock
-    require_peer "$1"
-    require_process
+    require_running_peer "$1"
     if is_frozen "$peer"; then
         print_line "Peer $peer is already frozen (process $pid)."
         return
@@ -853,6 +625,7 @@ freeze() {
     kill -STOP "$pid"
     # A frozen peer cannot report its role, so save how the user named it for "thaw leader".
     print_line "$1" >"$run_dir/$peer.frozen"
+    retry_for 5 is_frozen "$peer" || fail 1 "process $pid does not freeze"
     print_line "Froze peer $peer (process $pid); $script thaw $peer lets it continue."
 }
 
@@ -882,9 +655,9 @@ thaw() {
     lock
     case $1 in
     leader | follower) require_frozen_peer "$1" ;;
-    *) require_peer "$1" ;;
+    *) peer=$1 ;;
     esac
-    require_process
+    require_running_peer "$peer"
     if is_frozen "$peer"; then
         resume_session "$pid"
         print_line "Thawed peer $peer (process $pid)."
@@ -897,51 +670,49 @@ thaw() {
 # Makes all running peers reload cluster.json if it has been edited, so that they have the same
 # configuration as a restarted peer. Exits if the edit needs more than a reload.
 apply_edits() {
-    local derived
-    read_cluster_file
+    read_checksum
     [[ $file_checksum != "$applied_checksum" ]] || return 0
-    check_cluster_file
-    if [[ $run_dir/cluster.json -ef $checkout/cluster.json ]] && ((file_size != size)); then
-        fail 78 "$(display_path "$checkout/cluster.json") now lists $file_size peers, and the cluster has" \
-            "$size. To apply that, run $script resize $file_size"
-    fi
-    derived=$(derive_configuration "$size")
-    check_change "$derived"
-    write_configuration "$derived"
+    load_peers plan --config cluster.json
+    apply_cluster_file "$size"
+    save_settings
     reload_peers
     print_line "The peers reload the edited $(display_path "$checkout/cluster.json")."
 }
 
-restart() {
+# Builds the programs and takes the lock, for a command that starts peers of the running cluster.
+prepare_change() {
+    require_own_peers
+    require_own_files "$run_dir"
     require_cluster
     build
     lock
+    require_cluster
+}
+
+restart() {
+    prepare_change
     # If the id was just added to cluster.json, `apply_edits` exits and explains how to add the
     # peer.
-    if ! is_one_of "$1" leader follower "${ids[@]}"; then apply_edits; fi
+    apply_edits
+    load_running_peers
     require_peer "$1"
     is_one_of "$peer" "${ids[@]}" ||
         fail 1 "peer $peer is leaving the cluster; $script resize $size completes that"
-    apply_edits
     save_settings
     stop_peers "$peer"
     start_peers "$peer"
-    print_line "Peer $peer runs (process $(pid_of "$peer"))."
+    require_process
+    print_line "Peer $peer runs (process $pid)."
 }
 
 # Changes the members as the manual describes: writes the new cluster file, reloads the running
 # peers, and starts the new ones.
 resize() {
-    local derived id address members joining=() leaving=()
-    require_cluster
-    build
-    lock
-    require_cluster
+    local id members joining=() leaving=()
+    prepare_change
     [[ -n $(running_ids) ]] || fail 1 "no peer is running any more; $script $1 starts a cluster of $1"
-    read_cluster_file
-    check_cluster_file
-    derived=$(derive_configuration "$1")
-    check_change "$derived"
+    read_checksum
+    load_peers plan --config cluster.json --size "$1"
     for id in $(frozen_ids); do
         resume_session "$(pid_of "$id")"
         rm -f "$run_dir/$id.frozen"
@@ -949,16 +720,14 @@ resize() {
     done
     await_leader --timeout 5s ||
         fail 1 "only a leader can change the members, and there is none; $script status says why"
-    # Ask the cluster for its members, because `ids` may include peers from an earlier resize that
-    # failed.
-    read -ra members < <(json_value members "$(run_raftctl members --json)" | tr '[],' '   ')
-    while read -r id address; do
-        if ! is_one_of "$id" "${members[@]}" && ! pid_of "$id" >/dev/null; then
-            fail_if_port_taken "$address"
-            joining+=("$id")
-        fi
-    done < <(peers_in "$derived")
-    write_configuration "$derived"
+    # Ask the cluster for its members, because an earlier resize may have failed.
+    ask_raftctl members
+    read -ra members <<<"$answer"
+    for id in "${ids[@]}"; do
+        if ! is_one_of "$id" "${members[@]}" && has_exited "$id"; then joining+=("$id"); fi
+    done
+    require_free_ports "${joining[@]}"
+    apply_cluster_file "$1"
     save_settings
     reload_peers
     start_peers "${joining[@]}"
@@ -972,18 +741,25 @@ resize() {
     for id in "${leaving[@]}"; do print_line "Stopped peer $id, which is no longer a member."; done
 }
 
-# Prints the given log files in chronological order. A line that the service wrote has no timestamp,
-# so it stays after the line that precedes it in its file.
+# Prints the given log files in chronological order. Within a millisecond, the order is that of
+# all.log, where each cause is above its effect. Neither key ever decreases within a file, so each
+# file keeps its order, and a line of the service stays after the line that precedes it.
 merge_logs() {
-    awk 'FNR == 1 { time = "" }
-        /^[0-9][0-9][0-9][0-9]-[0-9-]+T[0-9:.]+Z / { time = $1 }
-        { print time "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 | cut -f 2-
+    ALL_LOG=$run_dir/all.log awk '
+        FNR == 1 { time = ""; position = 0 }
+        /^[0-9-]+T[0-9:.]+Z [a-z]+ peer [0-9]+: / {
+            while (!($0 in positions) && (getline line <ENVIRON["ALL_LOG"]) > 0) positions[line] = ++count
+            if ($1 > time) time = $1
+            if (positions[$0] > position) position = positions[$0]
+        }
+        { print time "\t" position "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 -k 2,2n | cut -f 3-
 }
 
 logs() {
     local files=("$run_dir"/[0-9]*.log) peer=$1
+    [[ -r $run_dir || ! -e $run_dir ]] || require_own_files "$run_dir"
     ((${#files[@]} > 0)) || fail 1 "no cluster has been started yet; $script starts one"
-    if [[ $peer == leader || $peer == follower ]]; then require_peer "$peer"; fi
+    if [[ $peer == leader || $peer == follower ]]; then require_running_peer "$peer"; fi
     if [[ -n $peer ]]; then
         files=("$run_dir/$peer.log")
         [[ -e ${files[0]} ]] || usage_error "there is no log of a peer $peer"
@@ -996,46 +772,10 @@ logs() {
 
 # The demo --------------------------------------------------------------------------------------
 
-# Prints the entry of `raftctl history` about the leader of a term.
-history_of_term() {
-    local items entry
-    split_json "$(run_raftctl history --json)"
-    for entry in "${items[@]}"; do
-        if [[ $(json_value term "$entry") == "$1" ]]; then print_line "$entry"; fi
-    done
-}
-
-# Prints how the peers found out that they needed a leader, given an entry of `raftctl history`.
-describe_cause() {
-    local cause
-    cause=$(json_value cause "$1")
-    case $cause in
-    # Probing is off, so only the leader's guard process can have reported that the leader died.
-    refused) print_line "its guard process saw it die and sent TimeoutNow, so nobody had to time out" ;;
-    timeout) print_line "nobody told the others: they heard no heartbeat for an election timeout" ;;
-    *) print_line "raftctl history gives the cause of the election as \"${cause:-unknown}\"" ;;
-    esac
-}
-
-# Prints how long there was no leader, given an entry of `raftctl history`.
-describe_gap() {
-    local gap bound=''
-    gap=$(json_value nobodyBeforeMilliseconds "$1")
-    case $(json_value nobodyBeforeIs "$1") in
-    atMost) bound='at most ' ;;
-    atLeast) bound='at least ' ;;
-    esac
-    if [[ -n $gap ]]; then
-        print_line "no leader for $green$bound$gap ms$reset"
-    else
-        print_line "no leader for an unknown time"
-    fi
-}
-
 # Runs round `$1` of the demo. Sends the signal `$2`, which is KILL or STOP, to the leader at a
 # random moment between two heartbeats. Then reports the election, and brings the old leader back.
 fail_over() {
-    local old=$leader pid action='kill -9' entry
+    local old=$leader pid action='kill -9' cause gap
     if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
     pid=$(pid_of "$old") || fail 1 "peer $old has exited unexpectedly; see $script logs"
     print_line "${bold}$1.$reset $action peer $old, the leader of term $term (process $pid)"
@@ -1043,9 +783,10 @@ fail_over() {
     kill "-$2" "$pid"
     await_leader --timeout 15s --term-after "$term" --not "$old" ||
         fail 1 "no new leader after 15 s; see $script logs"
-    entry=$(history_of_term "$term")
-    print_line "   $(describe_cause "$entry")"
-    print_line "   $(describe_gap "$entry"), then the others agree: peer $leader leads term $term"
+    ask_raftctl election
+    { read -r leader term && read -r cause && read -r gap; } <<<"$answer"
+    print_line "   $cause"
+    print_line "   no leader for $green$gap$reset, then the others agree: peer $leader leads term $term"
     await_service
     if ((${#service[@]} > 0)); then print_line "   peer $leader has started the service$service_status_text"; fi
     if [[ $2 == STOP ]]; then kill -CONT "$pid"; else start_peers "$old"; fi
@@ -1059,18 +800,11 @@ fail_over() {
 
 # Serves the live page until the script exits, and prints its URL.
 serve_page() {
-    local deadline=$((SECONDS + 10)) url=''
-    : >"$run_dir/page"
-    "$bin/raftctl" serve --json --config "$run_dir/running.json" --listen 127.0.0.1:0 \
-        >"$run_dir/page" 2>&1 </dev/null 9>&- &
+    local url
+    exec 8< <(exec "$bin/raftctl" run-cluster page --config "$run_dir/running.json" \
+        --listen 127.0.0.1:0 </dev/null 9>&-)
     page_pid=$!
-    until [[ -n $url ]]; do
-        if ! kill -0 "$page_pid" 2>/dev/null || ((SECONDS >= deadline)); then
-            fail 1 "there is no page: $(tail -n 1 "$run_dir/page")"
-        fi
-        sleep 0.01
-        url=$(json_value url "$(grep '^{' "$run_dir/page" || true)")
-    done
+    read -r -t 10 -u 8 url || fail 1 "the page cannot be served"
     print_line "${bold}Open $url$reset and watch."
 }
 
@@ -1085,7 +819,7 @@ await_viewer() {
 
 demo() {
     local round=0 signal
-    start_cluster "$1"
+    start_cluster "$1" --demo
     print_line "Peer $leader leads term $term of a cluster of $size."
     print_line "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$reset"
     if is_one_of --page "${options[@]}"; then
@@ -1105,7 +839,6 @@ demo() {
 
 # Replaces this script with raftplay, which starts its own peers and stops them when it ends.
 play() {
-    mkdir -p "$run_dir" || fail 73 "$run_dir cannot be made"
     programs+=(raftplay)
     build
     exec "$bin/raftplay" --peers "${1:-5}" --lessons "$checkout/lessons"
@@ -1202,7 +935,10 @@ kill | freeze | thaw | restart | pid)
     freeze) freeze "$operand" ;;
     thaw) thaw "$operand" ;;
     restart) restart "$operand" ;;
-    pid) print_pid "$operand" ;;
+    pid)
+        require_running_peer "$operand"
+        print_line "$pid"
+        ;;
     esac
     ;;
 resize)

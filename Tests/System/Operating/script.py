@@ -22,12 +22,17 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
+import samples  # noqa: E402, RUF100
 from cluster import check, free_ports, wait  # noqa: E402, RUF100
 
 # The findings of `raftctl check` that a wrong file causes. A busy machine may cause others.
 CONFIGURATION_FAULTS = {
     "awaitsReload", "badFile", "membersChanging", "needsRestart", "noLeader", "noMajority", "otherAddress",
     "otherLayout", "otherMembers", "otherTiming", "reloadRefused", "removed", "unreachable"}
+
+
+# Runs a command as a user who owns nothing.
+NOBODY = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
 
 
 def five_free_ports():
@@ -259,11 +264,126 @@ def a_file_that_cannot_be_started_gets_a_reason(checkout):
     check("must list 3 to 5 peers" in checkout.script(status=78), "two peers are too few")
     checkout.write(keyFile="no-such-key")
     check("no-such-key" in checkout.script(status=78), "the key file is named")
-    # With these stand-ins, nothing is sent to the other machines even if the script is wrong.
-    for name in ("raftd", "raftctl"):
-        (checkout.programs / name).write_text("#!/bin/sh\nexit 1\n")
+    checkout.write()
+    host, port = checkout.peers[1]["address"].split(":")
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as holder:
+        holder.bind((host, int(port)))
+        check(f"port {port} is taken by process {os.getpid()} " in checkout.script(status=71), "the holder is named")
+    # With this stand-in, no peer sends anything to the other machines even if the script is wrong.
+    (checkout.programs / "raftd").write_text("#!/bin/sh\nexit 1\n")
     checkout.write(peers=[{"id": id, "address": f"192.0.2.{id}:7001"} for id in (1, 2, 3)])
     check("192.0.2.1:7001, which is not on this machine" in checkout.script(status=78), "the peer is named")
+
+
+def any_spelling_that_raftd_accepts_starts_restarts_and_resizes(checkout):
+    (checkout.directory / "keys").mkdir()
+    key = checkout.directory / "keys/é\\n"
+    key.write_text(checkout.raftctl("keygen"))
+    key.chmod(0o600)
+    ports = [peer["address"].split(":")[1] for peer in checkout.peers]
+    addresses = (f"127.0.0.1:0{ports[0]}", f"[::ffff:127.0.0.1]:{ports[1]}", f"127.0.0.2:{ports[2]}")
+    peers = [{"id": id, "address": address} for id, address in zip((0, 2**53 - 1, 7), addresses)]
+    checkout.write(peers=peers, keyFile="keys/é\\n")
+    text = checkout.file.read_text().replace("/", "\\/").replace('"peers"', '"p\\u0065ers"')
+    checkout.file.write_text(text, encoding="utf-16-le")
+    checkout.script(4)
+    checkout.file.write_text(text, encoding="utf-8-sig")
+    checkout.script("restart", 2**53 - 1)
+    checkout.script("resize", 3)
+    checkout.await_healthy(3)
+
+
+def stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file(checkout):
+    checkout.script()
+    checkout.file.write_text("{")
+    (checkout.programs / "raftctl").unlink()
+    (checkout.directory / "Sources/main.swift").touch()
+    check(checkout.script("kill", 2).startswith("Killed peer 2 "), "kill works")
+    check(checkout.pid(1) in checkout.processes(), "pid works")
+    check("peer 3: listens" in checkout.script("logs"), "logs works")
+    check(checkout.script("stop") == "Stopped 2 peers.\n", "stop works")
+
+
+def another_user_changes_nothing_and_is_told_why(checkout):
+    if os.getuid() != 0:
+        print("skipped, because it needs root:", end=" ")
+        return
+    script = [*NOBODY, checkout.directory / "run-cluster.sh"]
+    (checkout.directory / "key").write_text(checkout.raftctl("keygen"))
+    (checkout.directory / "key").chmod(0o600)
+    checkout.write(keyFile="key")
+    checkout.run("chown", "-R", "65534", ".")
+    # A peer with keys hides its descriptors even from its own user.
+    checkout.run(*script)
+    checkout.run(*script, "stop")
+    checkout.script()
+    files, first = sorted(os.listdir(checkout.directory / ".run")), checkout.pid(1)
+    for command in ("stop", "kill 1", "freeze 1", "thaw 1", "restart 1", "resize 4"):
+        refusal = checkout.run(*script, *command.split(), status=77)
+        check("belongs to root" in refusal and refusal.count("\n") == 1, refusal)
+    check(sorted(os.listdir(checkout.directory / ".run")) == files and checkout.pid(1) == first, "all is as before")
+    checkout.script("stop")
+    check("sudo chown -R" in checkout.run(*script, status=77), "the files that root has left are explained")
+
+
+def another_shell_hands_over_to_bash_or_asks_for_it(checkout):
+    for shell in (["sh"], ["bash", "--posix"]):
+        check(checkout.run(*shell, "run-cluster.sh", "stop") == "No cluster is running.\n", f"{shell} works")
+    for version in ("3.2.57(1)-release", "4.3.48(1)-release"):
+        refusal = checkout.run("bash", "-c", f"BASH_VERSION='{version}'; . ./run-cluster.sh", status=69)
+        check(f"needs bash 4.4 or later, but found {version}" in refusal, refusal)
+
+
+def causes_of(line):
+    """The texts of the lines that must be above a line of the log, each with the number of such lines."""
+    if found := re.search(r"votes for peer (\d+) in term (\d+)", line):
+        return [(f"peer {found[1]}: starts an election in term {found[2]},", 1)]
+    if found := re.search(r"peer (\d+): leads term (\d+) with (\d+) of", line):
+        return [(f"votes for peer {found[1]} in term {found[2]}\n", int(found[3]) - 1)]
+    if found := re.search(r"follows peer (\d+), the leader of term (\d+)", line):
+        return [(f"peer {found[1]}: leads term {found[2]} ", 1)]
+    if found := re.search(r"peer (\d+): starts an election in term (\d+), because the leader handed over", line):
+        return [(f"hands term {int(found[2]) - 1} over to peer {found[1]}\n", 1)]
+    return []
+
+
+def logs_shows_each_cause_above_its_effect(checkout):
+    checkout.script(5, "--", "sh", "-c", "echo 2000-01-01T00:00:00.000Z started; exec sleep 1d")
+    for _ in range(3):
+        checkout.raftctl("transfer", "--timeout", "10s")
+    checkout.script("kill", "leader")
+    checkout.raftctl("wait", "--timeout", "10s")
+    checkout.script("stop")
+    files = sorted((checkout.directory / ".run").glob("*.log"))
+    # The second round is the worst case, in which everything has happened within one millisecond.
+    for is_tied in (False, True):
+        for file in files if is_tied else ():
+            file.write_text(re.sub(r"(?m)^\S+Z(?= \w+ peer )", "2030-01-01T00:00:00.000Z", file.read_text()))
+        lines = checkout.script("logs").splitlines(keepends=True)
+        check(sum(len(causes_of(line)) for line in lines) >= 20, f"there are five elections:\n{''.join(lines)}")
+        for index, line in enumerate(lines):
+            for cause, count in causes_of(line):
+                check("".join(lines[:index]).count(cause) >= count, f"{line}is above {cause} in:\n{''.join(lines)}")
+        for peer in range(1, 6):
+            rest = iter(lines)
+            own = (checkout.directory / f".run/{peer}.log").read_text().splitlines(keepends=True)
+            check(all(line in rest for line in own), f"peer {peer} keeps its order:\n{''.join(lines)}")
+
+
+def the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed(checkout):
+    def paste(commands):
+        commands = re.sub(r"\b700(\d)", lambda port: checkout.peers[int(port[1]) - 1]["address"].split(":")[1], commands)
+        return checkout.run("bash", "-ec", commands, PATH=f"{checkout.programs}:{os.environ['PATH']}")
+
+    introduction = checkout.run(checkout.programs / "raftd", "--help").split("\n\n")[1]
+    output = paste(f"trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT\n{introduction}\nwait")
+    check("leads term" in output and output.count(": stopped\n") == 3, output)
+
+    page = TOP / "Sources/Peer/RaftWire/RaftWire.docc/WireProtocol.md"
+    query, reply, _ = (text for title, _, text in samples.blocks(page) if title == "Try it")
+    checkout.script()
+    report = samples.differences(reply, paste(query))
+    check(not report, report)
 
 
 def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
@@ -305,9 +425,15 @@ def main():
                  sighup_restart_and_resize_apply_an_edited_file,
                  frozen_peers_thaw_and_stop_without_being_killed,
                  a_file_that_cannot_be_started_gets_a_reason,
+                 any_spelling_that_raftd_accepts_starts_restarts_and_resizes,
+                 stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file,
+                 another_user_changes_nothing_and_is_told_why,
+                 another_shell_hands_over_to_bash_or_asks_for_it,
+                 logs_shows_each_cause_above_its_effect,
+                 the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
                  a_mistake_prints_its_cause_and_how_to_get_help,
                  one_build_makes_both_programs_and_only_a_changed_source_repeats_it):
-        with tempfile.TemporaryDirectory(prefix="a checkout ") as directory:
+        with tempfile.TemporaryDirectory(prefix="a=checkout ") as directory:
             checkout = Checkout(directory, sys.argv[1:3])
             try:
                 test(checkout)
