@@ -10,15 +10,21 @@ extension Command {
     static let awaitAgreement = Command(
         forScript: "agreement", "wait until all peers follow the same leader"
     ) { context in
-        let (found, _) = try context.makeClient().waitForLeader(until: context.deadline) {
-            found, view in view.listedIDs.allSatisfy { view.report(of: $0)?.leaderAndTerm == found }
-        }
-        guard let found else {
-            throw CommandError(
-                "the peers do not agree on a leader after \(context.timeout.inWords); "
-                    + "\(context.script) logs says why")
-        }
-        return ["\(found.leader) \(found.term)"]
+        let client = try context.makeClient()
+        // `waitForLeader` ignores replies after 250 ms, and on a busy machine not all peers answer
+        // within that time.
+        repeat {
+            let view = try client.fetchClusterView(until: min(context.deadline, .now + .seconds(1)))
+            if let found = view.agreement.agreedLeader,
+                view.listedIDs.allSatisfy({ view.report(of: $0)?.leaderAndTerm == found })
+            {
+                return ["\(found.leader) \(found.term)"]
+            }
+            Poll.sleep(for: .milliseconds(20))
+        } while Instant.now < context.deadline
+        throw CommandError(
+            "the peers do not agree on a leader after \(context.timeout.inWords); "
+                + "\(context.script) logs says why")
     }
 
     /// Prints `LEADER STATE REASON`, where the state is as in `raftctl state --json`.
