@@ -746,11 +746,12 @@ resize() {
 # file keeps its order, and a line of the service stays after the line that precedes it.
 merge_logs() {
     ALL_LOG=$run_dir/all.log awk '
+        BEGIN { while ((getline line <ENVIRON["ALL_LOG"]) > 0) positions[line, ++copies[line]] = ++count }
         FNR == 1 { time = ""; position = 0 }
         /^[0-9-]+T[0-9:.]+Z [a-z]+ peer [0-9]+: / {
-            while (!($0 in positions) && (getline line <ENVIRON["ALL_LOG"]) > 0) positions[line] = ++count
             if ($1 > time) time = $1
-            if (positions[$0] > position) position = positions[$0]
+            found = positions[$0, ++seen[$0]]
+            if (found > position) position = found
         }
         { print time "\t" position "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 -k 2,2n | cut -f 3-
 }

@@ -370,6 +370,16 @@ def logs_shows_each_cause_above_its_effect(checkout):
             check(all(line in rest for line in own), f"peer {peer} keeps its order:\n{''.join(lines)}")
 
 
+def logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond(checkout):
+    events = ((1, "listens"), (2, "asks"), (3, "answers"), (2, "asks"), (1, "stopped"))
+    lines = [f"2030-01-01T00:00:00.000Z info peer {peer}: {text}\n" for peer, text in events]
+    (checkout.directory / ".run").mkdir()
+    (checkout.directory / ".run/all.log").write_text("".join(lines))
+    for peer in (1, 2, 3):
+        (checkout.directory / f".run/{peer}.log").write_text("".join(line for line in lines if f"peer {peer}" in line))
+    check(checkout.script("logs") == "".join(lines), "the order is that of all.log")
+
+
 def the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed(checkout):
     def paste(commands):
         commands = re.sub(r"\b700(\d)", lambda port: checkout.peers[int(port[1]) - 1]["address"].split(":")[1], commands)
@@ -430,6 +440,7 @@ def main():
                  another_user_changes_nothing_and_is_told_why,
                  another_shell_hands_over_to_bash_or_asks_for_it,
                  logs_shows_each_cause_above_its_effect,
+                 logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond,
                  the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
                  a_mistake_prints_its_cause_and_how_to_get_help,
                  one_build_makes_both_programs_and_only_a_changed_source_repeats_it):
