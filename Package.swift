@@ -2,6 +2,12 @@
 
 import PackageDescription
 
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Foundation
+#endif
+
 /// The compiler settings for every Swift target.
 ///
 /// Only CI turns warnings into errors, with a flag on the command line. Otherwise, a new warning in
@@ -226,15 +232,30 @@ extension Target {
     }
 }
 
-/// Returns whether an environment variable is set and not empty.
-func isSet(_ variable: String) -> Bool { Context.environment[variable, default: ""] != "" }
+/// Returns whether an environment variable is set to anything but an empty string or 0.
+func isSet(_ variable: String) -> Bool {
+    !["", "0"].contains(Context.environment[variable, default: ""])
+}
 
 // MARK: Which targets are built
+
+/// Exits with the valid names unless `name` is that of a target, with or without its `Tests`.
+@MainActor func requireTarget(_ name: String) {
+    if package.targets.contains(where: { [name, "\(name)Tests"].contains($0.name) }) { return }
+    let names = package.targets.map {
+        $0.isTest ? String($0.name.dropLast("Tests".count)) : $0.name
+    }
+    print("RAFT_ONLY names \"\(name)\", which is not in this package. The valid names are:")
+    print(Set(names).sorted().joined(separator: ", "))
+    exit(64)
+}
 
 if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
     // `RAFT_ONLY=Raft,raftsim swift test` builds only the named modules and programs, their tests,
     // and their dependencies.
-    var needed = Set(names.split(separator: ",").flatMap { ["\($0)", "\($0)Tests"] })
+    let wanted = names.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+    wanted.forEach(requireTarget)
+    var needed = Set(wanted.flatMap { [$0, "\($0)Tests"] })
     for target in package.targets.reversed() where needed.contains(target.name) {
         needed.formUnion(target.imports)
     }
@@ -284,13 +305,23 @@ if isTestedCompiler && !isDependency && !isSet("RAFT_DEBUG") {
     }
 }
 
-// `RAFT_OPTIMIZE=1 swift test` optimizes the modules in which the long tests spend their time.
-if isSet("RAFT_OPTIMIZE") {
-    let busy = [
-        "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
-        "RaftService", "RaftExploration", "RaftSimulation",
-    ]
-    for target in package.targets where busy.contains(target.name) {
-        target.swiftSettings?.append(.unsafeFlags(["-O"]))
+/// The modules that even a debug build optimizes.
+///
+/// Without optimization, a peer would spend much of its time on the JSON of its datagrams, and that
+/// module is quick to compile. `RAFT_OPTIMIZE=1 swift test` adds the modules in which the long
+/// tests spend their time.
+let optimized: [String] =
+    if isSet("RAFT_OPTIMIZE") {
+        [
+            "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
+            "RaftService", "RaftExploration", "RaftSimulation",
+        ]
+    } else if isDependency || isSet("RAFT_DEBUG") {
+        []
+    } else {
+        ["RaftJSON"]
     }
+
+for target in package.targets where optimized.contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
 }

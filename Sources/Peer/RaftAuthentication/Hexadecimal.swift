@@ -17,7 +17,7 @@ enum Hexadecimal {
         _ number: some UnsignedInteger & FixedWidthInteger, count: Int, to text: inout [UInt8]
     ) {
         let start = text.count
-        text += repeatElement(0, count: count)
+        text += [UInt8](repeating: 0, count: count)
         var digits = text.mutableSpan
         var rest = number
         for position in (start..<(start + count)).reversed() {

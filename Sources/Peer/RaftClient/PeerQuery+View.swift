@@ -1,6 +1,6 @@
 package import Raft
 package import RaftConfiguration
-internal import RaftWire
+package import RaftWire
 
 extension PeerQuery {
     /// Builds a view of the cluster from each peer's latest reply.
@@ -39,8 +39,18 @@ extension PeerQuery {
     /// This suits a client that is polling for a change.
     package func recentView(of configuration: ClusterConfiguration, at now: Instant) -> ClusterView
     {
-        makeClusterView(of: configuration, at: now, notOlderThan: .milliseconds(250))
+        makeClusterView(of: configuration, at: now, notOlderThan: Self.recentReplyAge)
     }
+
+    /// Returns the state reports of ``recentView(of:at:)``, without the cost of building the view.
+    package func recentReports(at now: Instant) -> [StateReport] {
+        targets.compactMap { target in
+            let status = target.status(at: now, notOlderThan: Self.recentReplyAge)
+            return if case .answered(let report) = status { report } else { nil }
+        }
+    }
+
+    private static let recentReplyAge = Duration.milliseconds(250)
 }
 
 extension PeerQuery.Target {

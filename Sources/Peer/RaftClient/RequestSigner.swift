@@ -59,7 +59,7 @@ package struct RequestSigner: Sendable {
     package mutating func sign(_ request: [UInt8], to index: Int) -> [UInt8] {
         guard hasKeys else { return request }
         let room = min(Authenticator.signatureBytes, Limits.datagramBytes - request.count)
-        let plain = request + repeatElement(UInt8(ascii: " "), count: room)
+        let plain = request + [UInt8](repeating: UInt8(ascii: " "), count: room)
         sent[index] = plain
         return sessions[index].sign(plain)
     }

@@ -80,7 +80,7 @@ package struct DatagramCodec: Hashable, Sendable {
         }
         if case .query(let query, _) = datagram {
             let padded = maximumBytes > Limits.datagramBytes ? query.datagramBytes : maximumBytes
-            bytes += repeatElement(UInt8(ascii: " "), count: padded - bytes.count)
+            bytes += [UInt8](repeating: UInt8(ascii: " "), count: padded - bytes.count)
         }
         return bytes
     }

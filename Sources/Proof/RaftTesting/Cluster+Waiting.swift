@@ -7,6 +7,12 @@ extension Cluster {
     /// The latest state that each peer has reported, by the peer's id.
     package typealias Reports = [NodeID: StateReport]
 
+    /// The time between two queries to a peer, if the caller does not measure anything finely.
+    ///
+    /// A query costs a peer as much as a heartbeat does. On a busy machine, frequent queries would
+    /// take the processor from the election that the test is waiting for.
+    package static let relaxedInterval = Duration.milliseconds(40)
+
     /// Repeatedly queries the state of the peers until `condition` returns a result for their
     /// reports.
     ///
@@ -27,7 +33,7 @@ extension Cluster {
     ) throws -> Found? {
         let end = Instant.now + timeout
         var query = client.makeQuery(
-            .state, RetryPolicy(retries: [.milliseconds(50)], pollInterval: interval))
+            .state, RetryPolicy(retries: RetryPolicy.once.retries, pollInterval: interval))
         if let ids { query.restrict(toPeersAt: ids.compactMap { self.ids.firstIndex(of: $0) }) }
         queries = [query]
         defer { queries = [] }
@@ -49,18 +55,19 @@ extension Cluster {
     /// result.
     ///
     /// - Throws: ``TimeoutError`` if there is no result in time. Its message includes `what` and
-    ///   the state of each peer.
+    ///   everything that was observed during the wait.
     @discardableResult
     package func waitForCondition<Found>(
-        _ what: String, upTo limit: Duration, until condition: (Reports) throws -> Found?
+        _ what: String, upTo limit: Duration, every interval: Duration = relaxedInterval,
+        until condition: (Reports) throws -> Found?
     ) throws -> Found {
-        var last = Reports()
-        let found = try pollStateReports(for: limit) { reports in
-            last = reports
+        var observations = WaitObservations(of: self)
+        let found = try pollStateReports(for: limit, every: interval) { reports in
+            observations.record(queries[0], at: .now)
             return try condition(reports)
         }
         if let found { return found }
-        throw TimeoutError("waited \(limit) for \(what)\n\(describe(last))")
+        throw TimeoutError("waited \(limit) for \(what)\n\(observations.describe(at: .now))")
     }
 
     /// Waits until the given peers agree on a leader and its term.
@@ -107,7 +114,7 @@ extension Cluster {
     /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
     /// each poll.
     package func watchReports(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
-        _ = try pollStateReports(for: duration) { reports -> Never? in
+        _ = try pollStateReports(for: duration, every: Self.relaxedInterval) { reports -> Never? in
             try inspect(reports)
             return nil
         }
@@ -155,25 +162,8 @@ extension Cluster {
 
     /// The state that each peer has recently reported during the current poll.
     private var reports: Reports {
-        let view = queries.first?.recentView(of: configuration, at: .now)
-        return Dictionary(
-            uniqueKeysWithValues: (view?.reports ?? []).map { report in (report.id, report) })
-    }
-
-    /// Describes the state and the last log message of each peer, to help diagnose a timeout.
-    private func describe(_ reports: Reports) -> String {
-        let states = peers.map { peer in
-            let last = peer.logLines.last?.message ?? "nothing"
-            return "\(describe(peer, reports[peer.id])); it logged last: \(last)"
-        }
-        return states.joined(separator: "\n")
-    }
-
-    private func describe(_ peer: PeerProcess, _ report: StateReport?) -> String {
-        if let exit = try? peer.reap() { return "peer \(peer.id) has ended with \(exit)" }
-        guard let report else { return "peer \(peer.id) does not answer" }
-        let leader = report.leader.map { "\($0)" } ?? "nobody"
-        return "peer \(peer.id) is \(report.role) in term \(report.term) under \(leader)"
+        let reports = queries.first?.recentReports(at: .now) ?? []
+        return Dictionary(uniqueKeysWithValues: reports.map { report in (report.id, report) })
     }
 }
 

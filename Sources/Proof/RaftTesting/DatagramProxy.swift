@@ -96,6 +96,14 @@ package final class DatagramProxy {
         }
     }
 
+    /// The peers whose links are all cut in both directions.
+    var isolatedPeers: [NodeID] {
+        peers.map(\.id).filter { id in
+            let links = standIns.filter { $0.route.from == id || $0.route.to == id }
+            return links.allSatisfy { $0.quality == .cut }
+        }
+    }
+
     /// Makes the proxy drop every datagram that is sent to the given peer.
     package func cutIncomingLinks(of id: NodeID) {
         for standIn in standIns where standIn.route.to == id { standIn.quality = .cut }

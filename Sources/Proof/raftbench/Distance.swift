@@ -55,8 +55,9 @@ private func measureWithHighLatency(
         catchUps.append(
             try Duration {
                 try cluster[follower].start()
-                try cluster.waitForCondition("the follower to have everything", upTo: .seconds(150))
-                {
+                try cluster.waitForCondition(
+                    "the follower to have everything", upTo: .seconds(150), every: .milliseconds(5)
+                ) {
                     guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                     return $0[follower]?.commitIndex == last ? () : nil
                 }

@@ -187,7 +187,9 @@ struct LogBenchmark {
             cluster.wipe(follower)
             let start = Instant.now
             try cluster[follower].start()
-            try cluster.waitForCondition("the follower to have everything", upTo: .seconds(60)) {
+            try cluster.waitForCondition(
+                "the follower to have everything", upTo: .seconds(60), every: .milliseconds(5)
+            ) {
                 guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                 return $0[follower]?.commitIndex == last ? () : nil
             }

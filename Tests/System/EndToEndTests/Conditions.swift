@@ -22,7 +22,7 @@ extension Trait where Self == ConditionTrait {
 }
 
 /// Whether this run includes the long tests.
-var runsAllTests: Bool { variable("RAFT_LONG_TESTS") != "" }
+var runsAllTests: Bool { !["", "0"].contains(variable("RAFT_LONG_TESTS")) }
 
 private func isInstalled(_ program: String) -> Bool {
     variable("PATH").split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }

@@ -3,6 +3,7 @@ import Raft
 import RaftClient
 import RaftTesting
 import RaftWire
+import Synchronization
 import Testing
 
 extension RealProcesses {
@@ -15,8 +16,7 @@ extension RealProcesses {
             let cluster = try startedCluster(peers)
             var known = try cluster.waitForLeader()
             for _ in 1...10 {
-                try cluster[known.leader].kill()
-                let next = try cluster.waitForLeader(upTo: .seconds(5), after: known.term)
+                let next = try cluster.killLeaderAndAwaitNext(known)
                 #expect(next.leader != known.leader)
                 try cluster[known.leader].start()
                 #expect(
@@ -40,8 +40,7 @@ extension RealProcesses {
                 // the guard or handing over.
                 cluster[known.leader].send(.stop)
                 try guardProcess.send(.kill)
-                try cluster[known.leader].kill()
-                let next = try cluster.waitForLeader(upTo: .seconds(5), after: known.term)
+                let next = try cluster.killLeaderAndAwaitNext(known)
                 #expect(next.leader != known.leader)
                 let cause = try cluster.waitForCondition("the election's cause", upTo: .seconds(5))
                 {
@@ -164,5 +163,22 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader() == leadership)
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
+    }
+}
+
+extension Cluster {
+    /// Kills the leader, and expects the other peers to agree on a new leader within 5 s.
+    ///
+    /// The time that this takes appears in the last lines of the test run.
+    fileprivate func killLeaderAndAwaitNext(_ known: LeaderAndTerm) throws -> LeaderAndTerm {
+        let start = Instant.now
+        var duration: Duration?
+        defer { FailoverTimes.shared.withLock { $0.record(duration) } }
+        try self[known.leader].kill()
+        let next = try waitForLeader(upTo: FailoverTimes.limit, after: known.term)
+        let elapsed = Instant.now - start
+        duration = elapsed
+        #expect(elapsed <= FailoverTimes.limit)
+        return next
     }
 }

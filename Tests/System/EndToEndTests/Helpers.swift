@@ -9,7 +9,7 @@ import Testing
 ///
 /// None of them is asynchronous. A peer dies with the thread that started it, and only a
 /// synchronous test stays on one thread.
-@Suite("Real processes", .serialized, SelectionNotice())
+@Suite("Real processes", .serialized, ClosingLines())
 enum RealProcesses {}
 
 /// The path of the `raftd` that was built with these tests.

@@ -133,7 +133,7 @@ struct HMAC: Hashable, Sendable {
     /// Creates an HMAC from a key of any length.
     init(key: [UInt8]) {
         let short = key.count > SHA256.blockBytes ? SHA256.digest(of: key).bytes : key
-        let padded = short + repeatElement(0, count: SHA256.blockBytes - short.count)
+        let padded = short + [UInt8](repeating: 0, count: SHA256.blockBytes - short.count)
         inner = SHA256.hashState(afterFirstBlock: padded.map { $0 ^ 0x36 })
         outer = SHA256.hashState(afterFirstBlock: padded.map { $0 ^ 0x5c })
     }

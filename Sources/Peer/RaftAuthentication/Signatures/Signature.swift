@@ -116,7 +116,7 @@ extension Signature {
         let tag = key.authenticationCode(of: bytes.span).leading128Bits
         Hexadecimal.appendDigits(tag, count: tagDigits, to: &bytes)
         bytes += memberSuffix
-        bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
+        bytes += [UInt8](repeating: UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
         return bytes
     }
 

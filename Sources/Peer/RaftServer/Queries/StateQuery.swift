@@ -51,7 +51,7 @@ extension RaftServer {
                 ?? ClientSession(
                     with: target.id.number, cluster: settings.cluster, ring: ring,
                     using: &step.secrets)
-            bytes += repeatElement(UInt8(ascii: " "), count: Authenticator.signatureBytes)
+            bytes += [UInt8](repeating: UInt8(ascii: " "), count: Authenticator.signatureBytes)
             bytes = session.sign(bytes)
             query.session = session
         }

@@ -91,7 +91,7 @@ extension [UInt8] {
 
     mutating func appendChecksum() { append(number: Checksum.of(self[...])) }
 
-    mutating func pad(to size: Int) { self += repeatElement(0, count: size - count) }
+    mutating func pad(to size: Int) { self += [UInt8](repeating: 0, count: size - count) }
 }
 
 extension ArraySlice<UInt8> {

@@ -30,7 +30,7 @@ extension SimulatedCluster {
             return handle(.datagram(IncomingDatagram(plain, from: client)), at: index)
         }
         let paddingLength = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
-        let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
+        let padded = plain + [UInt8](repeating: UInt8(ascii: " "), count: paddingLength)
         var session = ClientSession(
             with: peers[index].id.number, cluster: SimulationCodec.clusterName, ring: ring,
             using: &generators.processes)

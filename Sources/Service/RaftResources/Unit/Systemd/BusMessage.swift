@@ -56,7 +56,7 @@ struct BusCall: Hashable {
 
 extension [UInt8] {
     fileprivate mutating func align(to size: Int) {
-        self += repeatElement(0, count: -count & (size - 1))
+        self += [UInt8](repeating: 0, count: -count & (size - 1))
     }
 
     fileprivate mutating func append(length: Int) {
