@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Builds the examples of RaftPeer.md in a package elsewhere, and runs the counter in three processes.
+"""Builds programs that use the libraries in a package elsewhere, and runs them.
 
-usage: library.py RAFTCTL [COUNTER]
-       library.py --build COUNTER    (only builds it, for a later run)
+usage: library.py RAFTCTL [DIR]
+       library.py --build DIR    (only builds the programs, for a later run)
 
-That package depends on the last commit of this one by its git URL. It also depends on a package whose targets
+The programs are the examples of Raft.md and RaftPeer.md, and those that were written against earlier releases.
+Their package depends on the last commit of this one by its git URL. It also depends on a package whose targets
 have common names, and uses Observation.
 """
 
@@ -34,12 +35,21 @@ let package = Package(
 
 OWN = """// swift-tools-version: 6.3
 import PackageDescription
+func program(_ name: String, _ settings: SwiftSetting...) -> Target {{
+    .executableTarget(name: name, dependencies: [
+        .product(name: "Raft", package: "raft"), .product(name: "RaftPeer", package: "raft"),
+        .product(name: "Other", package: "other")], swiftSettings: settings)
+}}
 let package = Package(
-    name: "counter",
+    name: "programs",
     dependencies: [.package(url: "file://{url}", revision: "{commit}"), .package(path: "../other")],
-    targets: [.executableTarget(name: "counter", dependencies: [
-        .product(name: "RaftPeer", package: "raft"), .product(name: "Other", package: "other")])])
+    targets: {examples}.map {{ program($0, .treatAllWarnings(as: .error)) }}
+        + {earlier}.map {{ program($0, .swiftLanguageMode(.v5)) }})
 """
+
+# The source of each program that was written against an earlier release.
+EARLIER = {f"release_{os.path.basename(os.path.dirname(path))}": path
+           for path in sorted(glob.glob(f"{HERE}/*/program.swift"))}
 
 NEIGHBOUR = "".join(f"import {name}\n" for name in COMMON) + """import Observation
 import RaftPeer
@@ -68,31 +78,69 @@ def write(path, text):
         file.write(text)
 
 
+def read(path):
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def algorithm_example():
+    """The example of Raft.md, and the line that the page says it prints."""
+    page = read(f"{TOP}/Sources/Raft/Raft.docc/Raft.md")
+    return re.search(r"```swift\n(import Raft\n.*?)```\s+It prints `(.*?)`", page, re.DOTALL).groups()
+
+
+def examples():
+    """The source of each example in the documentation, by the name of its program."""
+    page = read(f"{TOP}/Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md")
+    election, group, counter, jobs = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)
+    check(counter.count("\n") <= 30, "the counter has more than 30 lines")
+    return {
+        "algorithm": algorithm_example()[0],
+        "counter": counter,
+        "election": WORK + election,
+        "group": WORK + re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE,
+        "jobs": WORK + jobs,
+    }
+
+
 def build(place):
-    """Returns the path of the program."""
-    with open(f"{TOP}/Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md", encoding="utf-8") as file:
-        election, group, program, jobs = re.findall(r"```swift\n(.*?)```", file.read(), re.DOTALL)
-    check(program.count("\n") <= 30, "the counter has more than 30 lines")
+    """Returns the directory with the programs."""
     # The last part of the URL is the name of the package.
     subprocess.run(["git", "clone", "--quiet", "--bare", TOP, f"{place}/raft.git"], check=True)
     commit = subprocess.check_output(["git", "-C", TOP, "rev-parse", "HEAD"], text=True).strip()
     write(f"{place}/other/Package.swift", OTHER)
     for name in COMMON:
         write(f"{place}/other/Sources/{name}/{name}.swift", f"public let is{name} = true\n")
-    write(f"{place}/counter/Package.swift", OWN.format(url=f"{place}/raft.git", commit=commit))
-    write(f"{place}/counter/Sources/counter/main.swift", program)
-    write(f"{place}/counter/Sources/counter/Neighbour.swift", NEIGHBOUR)
+    package = f"{place}/programs"
+    sources = examples()
+    write(f"{package}/Package.swift", OWN.format(
+        url=f"{place}/raft.git", commit=commit, examples=json.dumps(list(sources)), earlier=json.dumps(list(EARLIER))))
+    for name, source in sources.items():
+        write(f"{package}/Sources/{name}/main.swift", source)
+    write(f"{package}/Sources/counter/Neighbour.swift", NEIGHBOUR)
+    for name, path in EARLIER.items():
+        write(f"{package}/Sources/{name}/program.swift", read(path))
     subprocess.run(
         ["swift", "build", "--quiet", "-debug-info-format", "none", "--disable-dependency-cache",
-         "--disable-index-store", "--package-path", f"{place}/counter", "--product", "counter"], check=True)
-    built = f"{place}/counter/.build/debug"
-    maps = [word for one in glob.glob(f"{built}/CRaft*.build/module.modulemap")
-            for word in ("-Xcc", f"-fmodule-map-file={one}")]
-    for example in (election, re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE, jobs):
-        write(f"{place}/main.swift", WORK + example)
-        subprocess.run(["swiftc", "-c", "-swift-version", "6", "-warnings-as-errors", "-I", f"{built}/Modules", *maps,
-                        "main.swift"], cwd=place, check=True)
-    return f"{built}/counter"
+         "--disable-index-store", "--package-path", package], check=True)
+    return f"{package}/.build/debug"
+
+
+def output_of(program):
+    """Runs a program, which finds a cluster.json in its directory and gets that file's addresses as arguments."""
+    with tempfile.TemporaryDirectory() as directory:
+        cluster = Cluster("", "", "demo", directory=directory, electionTimeoutMilliseconds=[1000, 2000])
+        cluster.configure()
+        return subprocess.check_output([program, *cluster.addresses.values()], cwd=directory, text=True, timeout=60)
+
+
+def programs_print_their_lines(programs):
+    expected = dict.fromkeys(EARLIER, "3 of 3 peers follow one leader in 1 term, and all have hello")
+    expected["algorithm"] = algorithm_example()[1]
+    for name, line in expected.items():
+        output = output_of(f"{programs}/{name}")
+        check(output == line + "\n", f"{name} prints: {output}")
+        print(f"{name} prints its line")
 
 
 class Counters(Cluster):
@@ -142,12 +190,17 @@ def answers_raftctl(cluster):
 def main():
     with tempfile.TemporaryDirectory() as place:
         if sys.argv[1] == "--build":
-            shutil.copy(build(place), sys.argv[2])
+            built = build(place)
+            os.makedirs(sys.argv[2], exist_ok=True)
+            for name in ("algorithm", "counter", *EARLIER):
+                shutil.copy(f"{built}/{name}", sys.argv[2])
             return
-        program, raftctl = os.path.abspath(sys.argv[2]) if sys.argv[2:] else build(place), sys.argv[1]
+        raftctl = sys.argv[1]
+        programs = os.path.abspath(sys.argv[2]) if sys.argv[2:] else build(place)
+        programs_print_their_lines(programs)
         write(f"{place}/cluster.key", subprocess.check_output([raftctl, "keygen"], text=True))
         os.chmod(f"{place}/cluster.key", 0o600)
-        with Counters(program, raftctl, "counter", keyFile=f"{place}/cluster.key",
+        with Counters(f"{programs}/counter", raftctl, "counter", keyFile=f"{place}/cluster.key",
                       electionTimeoutMilliseconds=[1000, 2000]) as cluster:
             for test in (counts_on, answers_raftctl):
                 test(cluster)

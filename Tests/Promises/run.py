@@ -6,10 +6,10 @@ usage: run.py PROGRAMS              test the programs of this folder with all sa
 
 A sample is a folder beside this script: a data directory, command lines with their exit statuses and
 output, the flags in its help, and a conversation of datagrams. Samples are recorded once and never edited.
+A sample's program.swift uses the libraries, so library.py tests it.
 """
 
 import base64
-import glob
 import json
 import os
 import re
@@ -17,7 +17,6 @@ import shutil
 import socket
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../System/Kit"))
@@ -25,7 +24,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, check, wait
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-SOURCES = os.path.normpath(f"{HERE}/../../Sources")
 
 # The exit status for an invalid command line. It is no promise: a later release may understand the
 # line.
@@ -275,7 +273,7 @@ def flags_of_usages(stage):
     """The flags in the usage of each program and command, by the command line that prints it."""
     commands = re.findall(r"^  ([a-z]+)  ", stage.run("raftctl --help")[1], re.MULTILINE)
     lines = ["raftd --help", "raftsim --help", *(f"raftctl help {command}" for command in commands)]
-    return {line: flags_in(stage.run(line)[1].split("\n\n")[0]) for line in lines}
+    return {line: flags_in(stage.run(line)[1].split("usage: ", 1)[-1].split("\n\n")[0]) for line in lines}
 
 
 def offers_its_flags(programs, name):
@@ -309,52 +307,6 @@ def answers_its_datagrams(programs, name):
         recorded = sample(name)["datagrams"]
         for before, now in zip(recorded, conversation(stage, [(one["rpc"], one["args"]) for one in recorded])):
             includes(now["reply"], before["reply"], before["rpc"])
-
-
-def objects_of(programs, folder):
-    """The object files of the module in a folder of Sources, without those of sources that are gone."""
-    sources = {name for _, _, names in os.walk(folder) for name in names}
-    return [one for one in glob.glob(f"{programs}/{os.path.basename(folder)}.build/*.o")
-            if os.path.basename(one).removesuffix(".o") in sources]
-
-
-def output_of(source, programs, *flags):
-    """Compiles a program that uses the libraries from outside this package, and runs it.
-
-    It finds a cluster.json in its directory, and gets the addresses of that file as arguments.
-    """
-    folders = [f"{SOURCES}/Raft"]
-    with open(source, encoding="utf-8") as file:
-        if "import RaftPeer" in file.read():
-            folders += glob.glob(f"{SOURCES}/Peer/*") + glob.glob(f"{SOURCES}/Support/*")
-    objects = [one for folder in folders for one in objects_of(programs, folder)]
-    maps = [word for one in folders if os.path.isdir(f"{one}/include") for word in ("-I", f"{one}/include")]
-    maps += [word for one in glob.glob(f"{programs}/CRaft*.build/module.modulemap") for word in ("-Xcc", f"-fmodule-map-file={one}")]
-    with tempfile.TemporaryDirectory() as directory:
-        subprocess.run(["swiftc", *flags, "-I", f"{programs}/Modules", *maps,
-                        source, *objects, "-o", f"{directory}/program"], check=True)
-        cluster = Cluster("", "", "demo", directory=directory, electionTimeoutMilliseconds=[1000, 2000])
-        cluster.configure()
-        return subprocess.run(["./program", *cluster.addresses.values()], cwd=directory, stdout=subprocess.PIPE,
-                              text=True, check=True, timeout=60).stdout
-
-
-def compiles_its_program(programs, name):
-    source = f"{HERE}/{name}/program.swift"
-    if os.path.exists(source) and os.path.exists(f"{programs}/Modules"):
-        output = output_of(source, programs, "-parse-as-library")
-        check(output == "3 of 3 peers follow one leader in 1 term, and all have hello\n", output)
-
-
-def compiles_the_example(programs):
-    """The example in the library's documentation prints what the page says."""
-    with open(f"{SOURCES}/Raft/Raft.docc/Raft.md", encoding="utf-8") as file:
-        example, promised = re.search(r"```swift\n(import Raft\n.*?)```\s+It prints `(.*?)`", file.read(), re.S).groups()
-    with tempfile.TemporaryDirectory() as directory:
-        with open(f"{directory}/main.swift", "w", encoding="utf-8") as file:
-            file.write(example)
-        output = output_of(file.name, programs, "-swift-version", "6", "-warnings-as-errors")
-    check(output == promised + "\n", output)
 
 
 def fill_store(stage):
@@ -399,12 +351,9 @@ def main():
         return record(sys.argv[2], os.path.abspath(sys.argv[3]))
     for name in sorted(one for one in os.listdir(HERE) if os.path.isdir(f"{HERE}/{one}/data")):
         for test in (reads_its_data, keeps_its_store, keeps_its_pause, offers_its_flags, understands_its_commands,
-                     answers_its_datagrams, compiles_its_program):
+                     answers_its_datagrams):
             test(os.path.abspath(sys.argv[1]), name)
             print(f"{name}: {test.__name__.replace('_', ' ')}")
-    if os.path.exists(f"{sys.argv[1]}/Modules"):
-        compiles_the_example(os.path.abspath(sys.argv[1]))
-        print("Raft.md: its example compiles and runs")
     return 0
 
 

@@ -1,0 +1,296 @@
+# shellcheck shell=bash
+# The commands of .ci/steps that do not fit on one line there.
+#
+# .ci/run sets `step` to the name of the running step, and `state` to a directory for temporary files.
+# shellcheck disable=SC2154
+
+# Runs a Python script, whose lines appear as it prints them.
+py() { python3 -u "$@"; }
+
+# The sources ---------------------------------------------------------------------------------------
+
+# Lints the Python files.
+python_lint() { PATH=$PATH:$PWD/.build/ruff/bin ruff check --no-cache --config .ci/ruff.toml; }
+
+# Lints the JavaScript files, except for those that are older than the lint. Add no path to that list.
+javascript_lint() {
+    local files
+    mapfile -t files < <(git ls-files --cached --others --exclude-standard -- '*.js' \
+        ':!Sources/Programs/CRaftPage' ':!Tests/System/Page/scripted.js')
+    # A node that is not Debian's would not find the modules of Debian's eslint.
+    NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs \
+        eslint --format unix --no-eslintrc --no-ignore --config .ci/eslintrc.js "${files[@]}"
+}
+
+# Fails if a file that matches `$2` imports a module of the pattern `$1`; paths that match `$3` may.
+refuse_import() {
+    local modules=$1 where=$2 except=${3:-^$} found
+    found=$(git ls-files --cached --others --exclude-standard -- "$where" | grep '\.swift$' | grep -vE "$except" | xargs -r grep -nE \
+        "^[[:space:]]*(@[A-Za-z()]+ +)*((public|package|internal|fileprivate|private) +)?import +(struct +|func +|enum +)?($modules)([. ]|$)" || true)
+    [[ -z $found ]] || fail "$(printf 'not to be imported here:\n%s' "$found")"
+}
+
+# The compiler checks imports between targets, but not those of the toolchain's modules.
+imports() {
+    refuse_import '[A-Za-z_]+' Sources/Raft
+    refuse_import '[A-BD-Za-z_][A-Za-z_]*' Sources/Peer/RaftAuthentication # All but CRaftBytes.
+    refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/RaftPOSIX/'
+    refuse_import 'Foundation|FoundationNetworking|XCTest' Sources
+    refuse_import 'FoundationEssentials' Sources '^Sources/Proof/RaftTesting/'
+    # The thread sanitizer crashes now and then on an empty value that generic code passes on.
+    if git grep -n SystemRandomNumberGenerator -- 'Sources/*.swift'; then fail "use SystemGenerator"; fi
+    # The floor plan: a folder imports only Support and the folders above it. raftsim is the front of Proof.
+    refuse_import "$(modules_of Peer Service Programs Proof)" Sources/Support
+    refuse_import "$(modules_of Service Programs Proof)" Sources/Peer
+    refuse_import "$(modules_of Programs Proof)" Sources/Service
+    refuse_import "$(modules_of Proof)" Sources/Programs '^Sources/Programs/raftsim/'
+}
+
+# A pattern for the modules in these folders of Sources.
+modules_of() { (cd Sources && find "$@" -mindepth 1 -maxdepth 1 -printf '%f\n' | paste -sd '|'); }
+
+# A reader that stops early can kill its writer, and with `pipefail` the script. No linter finds that.
+shell_lint() {
+    local all found
+    mapfile -t all < <(git ls-files --cached --others --exclude-standard -- "*.sh" .ci/run .ci/check-test-list)
+    shellcheck "${all[@]}"
+    found=$(grep -nE '\| *(head|grep -[[:alpha:]]*[qm])\b' "${all[@]}" || true)
+    [[ -z $found ]] || fail "$(printf 'a pipe whose reader stops early:\n%s' "$found")"
+}
+
+# Each release has a version of its own, which the changelog explains.
+version() {
+    local version released
+    version=$(sed -nE 's/.*static let version = "(.*)"/\1/p' Sources/Support/RaftCommandLine/ProgramSyntax.swift)
+    released=$(git rev-parse --quiet --verify "refs/tags/v$version^{commit}" || true)
+    [[ -z $released || $released == "$(git rev-parse HEAD)" ]] ||
+        fail "version $version is released: choose the next one in ProgramSyntax.swift and .packaging/changelog"
+    grep -qF "raft ($version) " .packaging/changelog || fail "version $version is not in .packaging/changelog"
+}
+
+# Fails if a test script, or a module with planted bugs, has no line in the table.
+complete_table() {
+    local file module
+    for file in $(git grep --untracked -l '^#!' -- 'Tests/*.py'); do
+        grep -qF "$file" .ci/steps .ci/checks.sh || fail "$file has no line in .ci/steps"
+    done
+    for file in Tests/Proof/Mutants/*.txt; do
+        module=$(basename -- "$file" .txt)
+        grep -q "^bugs-$module " .ci/steps || fail "the step bugs-$module has no line in .ci/steps"
+    done
+}
+
+# The builds ----------------------------------------------------------------------------------------
+
+# The compiler is a tenth quicker with this allocator. The tests keep that of the system. Status 127 comes from the
+# dynamic loader, not from the compiler, so the build is then finished without the allocator.
+build() {
+    local allocator=libtcmalloc_minimal.so.4
+    has "$allocator" || allocator=
+    LD_PRELOAD=$allocator swift build "$@" || { (($? == 127)) && swift build "$@"; }
+}
+
+# Package.swift has the Swift flags for a quick debug build. The C code hashes and copies all large values, and is quick
+# to optimize.
+quick=(-debug-info-format none -Xcc -O2)
+
+graphs=$PWD/.build-docc/graphs
+strict=(--scratch-path .build-docc --explicit-target-dependency-import-check error
+    "${quick[@]}" -Xswiftc -warnings-as-errors
+    -Xswiftc -emit-symbol-graph -Xswiftc -emit-symbol-graph-dir -Xswiftc "$graphs"
+    -Xswiftc -symbol-graph-minimum-access-level -Xswiftc package)
+
+# Builds all tests, with the symbol graphs for the documentation.
+strict_build() {
+    mkdir -p "$graphs"
+    RAFT_LONG_TESTS=1 RAFT_OPTIMIZE=1 build --build-tests "${strict[@]}"
+    RAFT_LONG_TESTS=1 RAFT_OPTIMIZE=1 swift test "${strict[@]}" list --skip-build | .ci/check-test-list
+}
+
+built=.build/release
+
+# The build that users get. The optimizer can crash on code that a debug build accepts.
+release_build() {
+    build -c release --static-swift-stdlib -debug-info-format none
+    if grep -lF '12_RegexParser' "$built"/{raftd,raftctl}; then fail "regular expressions are linked: see TextSearch.swift"; fi
+    # Releases are built with the glibc of Debian 12. A later one renames functions such as strtol.
+    if [[ $(getconf GNU_LIBC_VERSION) == 'glibc 2.36' ]] &&
+        objdump -T "$built"/{raftd,raftctl,raftsim} | grep -E 'GLIBC_2\.3[56]|GLIBCXX_3\.4\.30'; then
+        fail "RHEL 9 lacks these symbols: see CRaftOldGlibc"
+    fi
+}
+
+# Converts every catalogue; a broken link fails.
+documentation() {
+    local catalogue module docc
+    docc=$(dirname -- "$(readlink -f -- "$(command -v swift)")")/docc
+    [[ -x $docc ]] || docc=$(command -v docc) || fail "docc is needed; it comes with Swift"
+    mkdir -p .build-docc/pages .build-docc/catalogues
+    for catalogue in Sources/*.docc Sources/*/*.docc Sources/*/*/*.docc; do
+        module=$(basename -- "$catalogue" .docc)
+        mkdir -p "$graphs/$module"
+        # The manual has no symbols.
+        cp "$graphs/$module".symbols.json "$graphs/$module"@*.symbols.json "$graphs/$module/" 2>/dev/null || true
+        printf '%s\n' "$module"
+        python3 Tests/System/Kit/catalogue.py "$catalogue" ".build-docc/catalogues/$module.docc"
+        "$docc" convert ".build-docc/catalogues/$module.docc" --additional-symbol-graph-dir "$graphs/$module" \
+            --fallback-display-name "$module" --fallback-bundle-identifier "$module" \
+            --warnings-as-errors --output-path ".build-docc/pages/$module"
+    done
+}
+
+# Makes the archive and the Debian package, and installs the archive.
+packages() {
+    local place
+    place=$(mktemp -d)
+    ./run-cluster.sh package --from "$built" "$place/raft.tar.gz"
+    tar -xzf "$place/raft.tar.gz" -C "$place"
+    "$place/raft/install.sh" install --prefix "$place/prefix"
+    "$place/prefix/bin/raftd" --version
+    "$place/raft/install.sh" uninstall --prefix "$place/prefix"
+    [[ -z $(find "$place/prefix" -type f) ]] || fail "uninstall leaves files in $place/prefix"
+    rm -r "$place"
+    ./run-cluster.sh package --from "$built" .build/raft.deb
+}
+
+# The Swift tests -----------------------------------------------------------------------------------
+
+# Runs a command that starts `swift test`, and fails unless it has run some tests.
+run_tests() {
+    "$@" 2>&1 | tee "$state/$step.output"
+    grep -qE 'Test run with [1-9][0-9]* tests? .*passed' "$state/$step.output" || fail "no tests were run"
+}
+
+# Runs the line `$1` of the README on the strict build, with further arguments for `swift test`.
+readme_command() {
+    grep -qxF "$1" README.md || fail "the README does not have the command $1"
+    RAFT_OPTIMIZE=1 run_tests bash -c "$1 \"\$@\"" bash "${strict[@]}" "${@:2}"
+}
+
+# The long tests of these modules read no clock, and would keep the others from their threads for minutes.
+computing='^(Raft|RaftSimulation|RaftExploration|Members)Tests\.'
+
+computing_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --filter "$computing"; }
+
+clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip "$computing"; }
+
+# Runs the README's plain command. It skips the long tests, and must end by saying so and by giving the failover time.
+core_tests() {
+    RAFT_LONG_TESTS=0 readme_command 'swift test' | grep -vF 'takes long; RAFT_LONG_TESTS=1 runs it'
+    local ending
+    ending=$(tail -n 10 "$state/$step.output")
+    [[ $ending == *'This was a selection'* ]] || fail "the output does not end by saying that this is a selection"
+    [[ $ending == *' failovers after kill -9: the slowest took '* ]] || fail "the output does not end with the failovers"
+}
+
+sanitized=(--sanitize=thread --scratch-path .build-tsan "${quick[@]}")
+
+# Only these modules have signal handlers, threads or child processes.
+threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
+
+# These suites only compute texts and verdicts on one thread, which takes minutes with the sanitizer and shows no race.
+without_threads='[.](RecordedVerdict|StateWording|Precedence)Tests/'
+
+sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
+
+sanitized_tests() {
+    RAFT_LONG_TESTS=1 RAFT_ONLY=$threaded TSAN_OPTIONS=atexit_sleep_ms=0 \
+        run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel "$@"
+}
+
+sanitized_control_tests() { sanitized_tests --filter ^RaftControlTests --skip "$without_threads"; }
+
+# Tries every planted bug of a module. With RAFT_DEBUG, only the files that a bug changes are compiled again.
+planted_bugs() { RAFT_DEBUG=1 py Tests/Proof/Mutants/run.py "$1"; }
+
+# The simulator and the explorer --------------------------------------------------------------------
+
+# Checks that a seed has one history, even in two processes.
+determinism() {
+    local seed
+    for seed in 7 8; do
+        "$built/raftsim" --seed "$seed" --trace --details >"$state/first.trace"
+        "$built/raftsim" --seed "$seed" --trace --details >"$state/second.trace"
+        [[ -s $state/first.trace ]] || fail "the simulator told nothing"
+        cmp "$state/first.trace" "$state/second.trace"
+    done
+}
+
+# Checks that no fault breaks a promise. Each range of seeds is multiplied by `$2`, and then shifted by `$1`.
+simulation() {
+    local from to line arguments
+    while read -r from to line; do
+        read -ra arguments <<<"$line"
+        arguments=(--seeds "$(($1 + from * $2))..<$(($1 + to * $2))" "${arguments[@]}" --jobs 2)
+        printf 'raftsim %s\n' "${arguments[*]@Q}"
+        "$built/raftsim" "${arguments[@]}" </dev/null
+    done <<END
+0   40  --peers all --fixed
+100 200 --peers all
+286 300 --peers all --defects --verdict
+570 584 --peers all --defects --verdict --resources
+300 350 --peers 3 --pace 16 --clients 0 --burst 64 --with transfer
+350 385 --peers all --standby
+385 435 --peers all --changes 10
+435 455 --peers all --verdict
+455 465 --peers all --verdict --standby
+465 495 --peers all --resources
+495 530 --peers all --hiccups
+530 570 --peers all --links
+END
+}
+
+# Simulates seeds that no earlier run has tried, ten times as many as every change has to pass.
+fresh_seeds() {
+    local first=${RAFT_FIRST_SEED:-$((EPOCHSECONDS * 10000))} factor=${RAFT_SEED_FACTOR:-10}
+    [[ $first:$factor =~ ^[1-9][0-9]*:[1-9][0-9]*$ ]] || fail "RAFT_FIRST_SEED and RAFT_SEED_FACTOR are positive numbers"
+    printf 'To repeat this run: RAFT_FIRST_SEED=%d RAFT_SEED_FACTOR=%d .ci/run fresh-seeds\n' "$first" "$factor"
+    simulation "$first" "$factor"
+}
+
+# The numbers of distinct states of a peer and of a cluster of two.
+distinct() {
+    "$built/raftsim" explore --peers 2 --terms 1 "$@" | sed -nE 's/^peer states.* of which//p; /^states/p'
+}
+
+# Checks that the explorer hides no state by giving related times a common value.
+compare_time_abstractions() {
+    local common thorough
+    common=$(distinct "$@")
+    thorough=$(distinct "$@" --thorough)
+    [[ $common == *states* && $common == "$thorough" ]] ||
+        fail "$(printf 'with a date in common:\n%s\nwith all dates:\n%s' "$common" "$thorough")"
+}
+
+# Checks that no order of events breaks a promise.
+explorations() {
+    local raftsim=$built/raftsim
+    "$raftsim" explore --peers 3 --terms 1 --wipes 1
+    "$raftsim" explore --peers 2 --terms 2 --crashes 1 --entries 1
+    "$raftsim" explore --peers 2 --terms 1 --crashes 1 --entries 2 --snapshots
+    "$raftsim" explore --peers 2 --terms 2 --transfers
+    "$raftsim" explore --peers 2 --terms 2 --probing
+    "$raftsim" explore --peers 2 --terms 2 --releases
+    "$raftsim" explore --peers 3 --terms 1 --releases
+    compare_time_abstractions --probing
+    compare_time_abstractions --wipes 1
+    compare_time_abstractions --entries 1
+}
+
+# What the tests leave behind -----------------------------------------------------------------------
+
+# The process ids of the peers that were built in this directory.
+daemons() {
+    local process program
+    for process in /proc/[0-9]*; do
+        program=$(readlink -- "$process/exe" 2>/dev/null) || continue
+        if [[ ${program% (deleted)} == "$PWD"/.build*/raftd ]]; then basename -- "$process"; fi
+    done | sort
+}
+
+leftovers() {
+    local left
+    left=$(comm -13 "$state/daemons" <(daemons))
+    [[ -z $left ]] || fail "$(printf 'these raftd are left:\n%s' \
+        "$(xargs ps -o pid,ppid,etime,args -p <<<"$left")")"
+}
