@@ -178,7 +178,7 @@ let package = Package(
             "RaftVerdict", "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
         tests(
-            of: "Service/RaftResources", "RaftCommandLine", "RaftGuard", "RaftPOSIX",
+            of: "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX",
             "RaftResources"),
         tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(
