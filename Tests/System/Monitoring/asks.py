@@ -152,19 +152,18 @@ def tells_whoever_else_comes(port, peers):
 
 def waits_for_no_silent_neighbour(port, peers):
     """If several peers are on one machine, a leader among them is enough for a yes, without waiting for
-    the others."""
+    the others. The server would wait longer for them than `get` waits for the server."""
     peers[2].is_silent = True
     for path in ("/leader", "/health"):
         for pause in (0, 0.03, 0.15, 0.25):
             time.sleep(pause)
-            began = time.monotonic()
             response, _ = get(port, path)
-            took = time.monotonic() - began
             check(response.status == 200, f"{path}, {pause} s later: {response.status}")
-            check(took < 0.4, f"{path} waits {took:.2f} s for a peer that is silent")
+
+
+def waits_for_who_may_lead(port, peers):
+    """If no peer on this machine says that it leads, the answer waits for the silent ones."""
     peers[0].is_silent = True
-    # A query that is under way also serves the next request: wait until it is over.
-    time.sleep(0.6)
     began = time.monotonic()
     check(get(port, "/leader")[0].status == 503, "nobody who answers leads")
     check(time.monotonic() - began > 0.4, "but whoever may lead is waited for")
@@ -264,8 +263,10 @@ def main():
             waits_for_who_says_no_more(port, peers, server)
             forgets_who_resets(port, peers, server)
         # All peers are on this machine.
-        with serving(raftctl, directory) as (port, server):
+        with serving(raftctl, directory, "--timeout", "60s") as (port, server):
             waits_for_no_silent_neighbour(port, peers)
+        with serving(raftctl, directory) as (port, server):
+            waits_for_who_may_lead(port, peers)
     return 0
 
 
