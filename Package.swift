@@ -208,9 +208,10 @@ let package = Package(
             "RaftWire"),
         tests(of: "Programs/RaftPage", "RaftPOSIX", "RaftPage"),
         tests(
-            of: "Programs/RaftControl", "Raft", "RaftClient", "RaftCommandLine",
+            of: "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient",
+            "RaftCommandLine",
             "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX",
-            "RaftResources", "RaftStore", "RaftVerdict",
+            "RaftResources", "RaftStorage", "RaftStore", "RaftVerdict",
             "RaftWire"),
         tests(
             of: "System/ExternalStrings", "Raft", "RaftAuthentication", "RaftCommandLine",
