@@ -1,5 +1,6 @@
 import RaftPOSIX
 import Raft
+import RaftClient
 import RaftTesting
 import Testing
 
