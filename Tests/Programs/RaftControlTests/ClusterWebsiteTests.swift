@@ -14,7 +14,7 @@ private final class Visitor {
     let site: ClusterWebsite
     var harness: WebHarness
 
-    /// How far the clock of the loop is ahead, so that a test need not wait for a timer.
+    /// How far the clock of the loop is ahead, so that no test has to wait for a timer.
     var skew = Duration.zero
 
     init(_ peers: FakePeers, timeout: Duration = .seconds(60)) throws {
