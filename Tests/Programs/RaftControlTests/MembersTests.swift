@@ -284,7 +284,7 @@ struct MembersTests {
     }
 
     @Test("raftctl join waits longer for a blocker than for an invitation")
-    func patience() throws {
+    func timeoutWithBlocker() throws {
         let cases = [
             Replies(), Replies(answering: [1, 2]), Replies(outdated: [3]),
             Replies(members: [1, 2], answering: [1, 2], leaderSays: silent),
