@@ -195,6 +195,9 @@ build() {
         rm "$run_dir/building.$$"
         fail 70 "$names could not be built; see above"
     fi
+    # The README relies on the link .build/debug, which not every build system creates.
+    output=$(RAFT_ONLY=$targets swift build --package-path "$checkout" --show-bin-path)
+    if [[ -d $output && ! $output -ef $bin ]]; then ln -sfnr "$output" "$bin"; fi
     mv "$run_dir/building.$$" "$stamp"
 }
 

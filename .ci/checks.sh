@@ -112,6 +112,8 @@ built=.build/release
 # The build that users get. The optimizer can crash on code that a debug build accepts.
 release_build() {
     build -c release --static-swift-stdlib -debug-info-format none
+    # Not every build system creates this link.
+    ln -sfnr "$(swift build -c release --show-bin-path)" "$built"
     if grep -lF '12_RegexParser' "$built"/{raftd,raftctl}; then fail "regular expressions are linked: see TextSearch.swift"; fi
     # Releases are built with the glibc of Debian 12. A later one renames functions such as strtol.
     if [[ $(getconf GNU_LIBC_VERSION) == 'glibc 2.36' ]] &&

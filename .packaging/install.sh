@@ -68,7 +68,7 @@ take_nothing() { ((${#rest[@]} == 0)) || misused "$command takes no argument, bu
 # Root lets the owner of the sources do it: Swift is often installed for one user, and what root builds there, only root
 # can remove.
 build() {
-    local program owner
+    local program owner built
     owner=$(stat -c %U -- "$top")
     if ((EUID == 0)) && [[ $owner != root ]] && id -- "$owner" >/dev/null 2>&1; then
         if [[ -d $top/.build ]]; then chown -R -h --from=root "$owner" "$top/.build"; fi
@@ -82,6 +82,9 @@ build() {
         swift build --package-path "$top" -c release --static-swift-stdlib -debug-info-format none \
             --product "$program" >&2 || refuse 70 "$program could not be built; see above"
     done
+    # Not every build system creates the link .build/release.
+    built=$(swift build --package-path "$top" -c release --show-bin-path)
+    if [[ -d $built && ! $built -ef $top/.build/release ]]; then ln -sfnr "$built" "$top/.build/release"; fi
 }
 
 # Sets `from` to the directory with the programs: those of an archive are beside this script.

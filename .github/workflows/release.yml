@@ -39,7 +39,7 @@ jobs:
       - run: ./run-cluster.sh package
       - name: Check that the tag is the version of the programs
         run: test -e "raft_${GITHUB_REF_NAME#v}_$(dpkg --print-architecture).deb"
-      - run: ./run-cluster.sh package --from .build/release "raft-${GITHUB_REF_NAME#v}-linux-$(uname -m).tar.gz"
+      - run: ./run-cluster.sh package --from "$(swift build -c release --show-bin-path)" "raft-${GITHUB_REF_NAME#v}-linux-$(uname -m).tar.gz"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}

@@ -123,7 +123,7 @@ def build(place):
     subprocess.run(
         ["swift", "build", "--quiet", "-debug-info-format", "none", "--disable-dependency-cache",
          "--disable-index-store", "--package-path", package], check=True)
-    return f"{package}/.build/debug"
+    return subprocess.check_output(["swift", "build", "--show-bin-path", "--package-path", package], text=True).strip()
 
 
 def output_of(program):

@@ -406,11 +406,16 @@ def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
 
 
 def one_build_makes_both_programs_and_only_a_changed_source_repeats_it(checkout):
-    checkout.programs.rename(checkout.programs.with_name("debug"))
-    checkout.programs = checkout.programs.with_name("debug")
+    # This build system keeps the programs in a directory of its own, and makes no link .build/debug.
+    checkout.programs = checkout.programs.rename(checkout.programs.with_name("products"))
     builds = checkout.directory / "builds"
     swift = checkout.directory / "swift"
-    swift.write_text('#!/bin/sh\necho "$RAFT_ONLY $1" >>builds\n')
+    swift.write_text(f"""#!/bin/sh
+case $* in
+*--show-bin-path) echo {checkout.programs} ;;
+*) echo "$RAFT_ONLY $1" >>builds ;;
+esac
+""")
     swift.chmod(0o755)
     # The script builds before it counts the peers, so no cluster has to be started.
     checkout.write(2)
@@ -422,6 +427,7 @@ def one_build_makes_both_programs_and_only_a_changed_source_repeats_it(checkout)
             os.utime(source, (time.time() + 60,) * 2)
         checkout.script(status=78, PATH=f"{checkout.directory}:{os.environ['PATH']}")
         check(builds.read_text() == "raftd,raftctl build\n" * count, f"{count} builds after a change of {name}")
+    check((checkout.directory / ".build/debug").samefile(checkout.programs), "the README's path leads to the programs")
 
 
 def main():
