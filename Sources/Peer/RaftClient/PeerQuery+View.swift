@@ -43,9 +43,11 @@ extension PeerQuery {
     }
 
     /// Returns the state reports of ``recentView(of:at:)``, without the cost of building the view.
-    package func recentReports(at now: Instant) -> [StateReport] {
+    ///
+    /// The time that the caller waits between two polls does not count towards a report's age.
+    package func recentReports(at now: Instant, pollingEvery interval: Duration) -> [StateReport] {
         targets.compactMap { target in
-            let status = target.status(at: now, notOlderThan: Self.recentReplyAge)
+            let status = target.status(at: now, notOlderThan: Self.recentReplyAge + interval)
             return if case .answered(let report) = status { report } else { nil }
         }
     }

@@ -125,11 +125,12 @@ private func hexadecimal(_ number: UInt64, digits: Int) -> String {
 
 extension String {
     fileprivate func isHexadecimal(digits: Int) -> Bool {
-        let text = utf8.span
-        return text.count == digits
-            && text.indices.allSatisfy {
-                UInt8(ascii: "0")...UInt8(ascii: "9") ~= text[$0]
-                    || UInt8(ascii: "a")...UInt8(ascii: "f") ~= text[$0]
-            }
+        // This runs for every datagram, and ranges would make it slow in a debug build.
+        for byte in utf8 {
+            let isDigit = byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9")
+            let isLetter = byte >= UInt8(ascii: "a") && byte <= UInt8(ascii: "f")
+            guard isDigit || isLetter else { return false }
+        }
+        return utf8.count == digits
     }
 }

@@ -10,8 +10,9 @@ extension Cluster {
     /// The time between two queries to a peer, if the caller does not measure anything finely.
     ///
     /// A query costs a peer as much as a heartbeat does. On a busy machine, frequent queries would
-    /// take the processor from the election that the test is waiting for.
-    package static let relaxedInterval = Duration.milliseconds(40)
+    /// take the processor from the election that the test is waiting for. So a larger cluster is
+    /// queried less often, and every cluster gets at most 50 queries a second.
+    private var relaxedInterval: Duration { .milliseconds(20) * peers.count }
 
     /// Repeatedly queries the state of the peers until `condition` returns a result for their
     /// reports.
@@ -32,13 +33,15 @@ extension Cluster {
         until condition: (Reports) throws -> Found?
     ) throws -> Found? {
         let end = Instant.now + timeout
-        var query = client.makeQuery(
-            .state, RetryPolicy(retries: RetryPolicy.once.retries, pollInterval: interval))
+        let retries = RetryPolicy.once.retries.map { max($0, interval) }
+        var query = client.makeQuery(.state, RetryPolicy(retries: retries, pollInterval: interval))
         if let ids { query.restrict(toPeersAt: ids.compactMap { self.ids.firstIndex(of: $0) }) }
         queries = [query]
         defer { queries = [] }
         while Instant.now < end {
             try processEvents(until: min(end, Instant.now + interval))
+            let recent = queries[0].recentReports(at: .now, pollingEvery: interval)
+            let reports = Dictionary(uniqueKeysWithValues: recent.map { ($0.id, $0) })
             if let found = try condition(reports) { return found }
         }
         return nil
@@ -58,11 +61,12 @@ extension Cluster {
     ///   everything that was observed during the wait.
     @discardableResult
     package func waitForCondition<Found>(
-        _ what: String, upTo limit: Duration, every interval: Duration = relaxedInterval,
+        _ what: String, upTo limit: Duration, every interval: Duration? = nil,
         until condition: (Reports) throws -> Found?
     ) throws -> Found {
         var observations = WaitObservations(of: self)
-        let found = try pollStateReports(for: limit, every: interval) { reports in
+        let found = try pollStateReports(for: limit, every: interval ?? relaxedInterval) {
+            reports in
             observations.record(queries[0], at: .now)
             return try condition(reports)
         }
@@ -114,7 +118,7 @@ extension Cluster {
     /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
     /// each poll.
     package func watchReports(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
-        _ = try pollStateReports(for: duration, every: Self.relaxedInterval) { reports -> Never? in
+        _ = try pollStateReports(for: duration, every: relaxedInterval) { reports -> Never? in
             try inspect(reports)
             return nil
         }
@@ -158,12 +162,6 @@ extension Cluster {
         let ready = try Poll.wait(for: descriptors, until: .zero)
         for (peer, state) in zip(logs, ready) where !state.isEmpty { peer.readLog() }
         try proxy?.forwardDatagrams(Array(ready.dropFirst(logs.count)))
-    }
-
-    /// The state that each peer has recently reported during the current poll.
-    private var reports: Reports {
-        let reports = queries.first?.recentReports(at: .now) ?? []
-        return Dictionary(uniqueKeysWithValues: reports.map { report in (report.id, report) })
     }
 }
 

@@ -16,16 +16,33 @@ internal import RaftWire
 /// The proxy has no thread of its own, and forwards datagrams only while its ``Cluster`` is waiting
 /// for something.
 package final class DatagramProxy {
-    /// The datagrams that have been recorded so far, in the order in which the proxy read them.
-    package private(set) var captured: [CapturedDatagram] = []
+    /// A datagram as it has reached the proxy.
+    package typealias Arrival = (time: Instant, route: Route, bytes: [UInt8], isForwarded: Bool)
 
-    /// Whether the proxy adds each datagram that it reads to ``captured``.
+    /// The datagrams that have been recorded so far, in the order in which the proxy read them.
+    package private(set) var arrivals: [Arrival] = []
+
+    /// The ``arrivals`` with their Raft messages.
+    ///
+    /// They are decoded only on demand, because all traffic waits while the proxy works.
+    package var captured: [CapturedDatagram] {
+        decoded += arrivals[decoded.count...].map(decode)
+        return decoded
+    }
+
+    /// Whether the proxy adds each datagram that it reads to ``arrivals``.
     package var isRecording = true
 
-    private let peers: [(id: NodeID, address: SocketAddress)]
+    /// The descriptors of all sockets, for a caller that waits for datagrams.
+    private(set) var descriptors: [CInt] = []
+
+    private let ids: [NodeID]
+    private let realAddresses: [NodeID: SocketAddress]
     private let codec: DatagramCodec
     private var standIns: [ProxySocket] = []
+    private var standInsByRoute: [Route: ProxySocket] = [:]
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
+    private var decoded: [CapturedDatagram] = []
 
     /// A socket of the proxy that stands in for the receiver on one route.
     ///
@@ -44,13 +61,16 @@ package final class DatagramProxy {
     }
 
     init(_ layout: ClusterLayout) throws {
-        let ids = layout.plan.ids
-        peers = zip(ids, layout.addresses).map { ($0, $1) }
+        ids = layout.plan.ids
+        realAddresses = Dictionary(uniqueKeysWithValues: zip(ids, layout.addresses))
         codec = DatagramCodec(cluster: layout.clusterName)
         for from in ids {
             for to in ids where to != from {
                 let address = layout.address(at: ids.count + standIns.count)
-                standIns.append(try ProxySocket(on: Route(from: from, to: to), at: address))
+                let standIn = try ProxySocket(on: Route(from: from, to: to), at: address)
+                standIns.append(standIn)
+                standInsByRoute[standIn.route] = standIn
+                descriptors.append(standIn.socket.descriptor)
             }
         }
     }
@@ -59,20 +79,19 @@ package final class DatagramProxy {
     ///
     /// The observer's own address is real. Every other peer's address is that of a proxy socket.
     func addresses(seenBy observer: NodeID) -> [SocketAddress] {
-        peers.map { id, address in
+        ids.compactMap { id in
             id == observer
-                ? address : proxySocket(on: Route(from: observer, to: id)).socket.localAddress
+                ? realAddresses[id]
+                : proxySocket(on: Route(from: observer, to: id)).socket.localAddress
         }
     }
 
     private func proxySocket(on route: Route) -> ProxySocket {
-        guard let standIn = standIns.first(where: { $0.route == route }) else {
+        guard let standIn = standInsByRoute[route] else {
             preconditionFailure("there is no way from \(route.from) to \(route.to)")
         }
         return standIn
     }
-
-    private func address(of id: NodeID) -> SocketAddress? { peers.first { $0.id == id }?.address }
 
     // MARK: The state of the network
 
@@ -98,7 +117,7 @@ package final class DatagramProxy {
 
     /// The peers whose links are all cut in both directions.
     var isolatedPeers: [NodeID] {
-        peers.map(\.id).filter { id in
+        ids.filter { id in
             let links = standIns.filter { $0.route.from == id || $0.route.to == id }
             return links.allSatisfy { $0.quality == .cut }
         }
@@ -116,7 +135,7 @@ package final class DatagramProxy {
 
     /// Returns the datagrams that have been recorded so far, and clears the recording.
     package func takeCapturedDatagrams() -> [CapturedDatagram] {
-        defer { captured = [] }
+        defer { (arrivals, decoded) = ([], []) }
         return captured
     }
 }
@@ -124,8 +143,6 @@ package final class DatagramProxy {
 // MARK: - Forwarding
 
 extension DatagramProxy {
-    var descriptors: [CInt] { standIns.map { $0.socket.descriptor } }
-
     /// The time at which the next delayed datagram is due, or `nil` if no datagram is waiting.
     var nextDeliveryTime: Instant? { delayed.map(\.due).min() }
 
@@ -134,9 +151,9 @@ extension DatagramProxy {
     /// `ready` holds the result of polling each of the `descriptors`.
     func forwardDatagrams(_ ready: [Readiness]) throws(SystemError) {
         for (standIn, state) in zip(standIns, ready) where !state.isEmpty {
-            while standIn.socket.nextDeliveryFailure() != nil {}
+            while state.contains(.failed), standIn.socket.nextDeliveryFailure() != nil {}
             while let datagram = try standIn.socket.receive(maximumBytes: Limits.datagramBytes) {
-                enqueueOrDrop(datagram, at: standIn)
+                handle(datagram, at: standIn)
             }
         }
         let now = Instant.now
@@ -144,15 +161,16 @@ extension DatagramProxy {
         delayed.removeAll { $0.due <= now }
     }
 
-    /// Records a datagram that has arrived, and then either drops it or schedules its delivery,
-    /// according to the route's quality.
-    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: ProxySocket) {
+    /// Records a datagram that has arrived, and then drops, delays or forwards it, according to the
+    /// route's quality.
+    private func handle(_ datagram: RaftPOSIX.Datagram, at standIn: ProxySocket) {
         let route = standIn.route
         let quality = standIn.quality
-        guard datagram.source == address(of: route.from) else { return }
-        let isForwarded = Double.random(in: 0..<1) >= quality.loss
-        record(datagram.bytes, on: route, isForwarded)
+        guard datagram.source == realAddresses[route.from] else { return }
+        let isForwarded = quality.loss == 0 || Double.random(in: 0..<1) >= quality.loss
+        if isRecording { arrivals.append((.now, route, datagram.bytes, isForwarded)) }
         guard isForwarded else { return }
+        guard quality.delay.upperBound > .zero else { return inject(datagram.bytes, on: route) }
         let range = quality.delay.lowerBound.microseconds...quality.delay.upperBound.microseconds
         let delay = Duration.microseconds(Int64.random(in: range))
         delayed.append((.now + delay, route, datagram.bytes))
@@ -163,18 +181,17 @@ extension DatagramProxy {
         let sender = proxySocket(on: Route(from: route.to, to: route.from))
         // If the system refuses to send the datagram, the datagram is lost, as it would be without
         // a proxy.
-        if let receiver = address(of: route.to) { _ = sender.socket.send(bytes, to: receiver) }
+        if let receiver = realAddresses[route.to] { _ = sender.socket.send(bytes, to: receiver) }
     }
 
-    private func record(_ bytes: [UInt8], on route: Route, _ isForwarded: Bool) {
-        guard isRecording else { return }
+    private func decode(_ arrival: Arrival) -> CapturedDatagram {
         var content: (sequence: UInt64, message: Message)?
-        if case .peer(_, _, let sequence, let message, _)? = try? codec.decode(bytes) {
+        if case .peer(_, _, let sequence, let message, _)? = try? codec.decode(arrival.bytes) {
             content = (sequence, message)
         }
-        captured.append(
-            CapturedDatagram(
-                arrivalTime: .now, route: route, bytes: bytes, sequence: content?.sequence,
-                message: content?.message, isForwarded: isForwarded))
+        return CapturedDatagram(
+            arrivalTime: arrival.time, route: arrival.route, bytes: arrival.bytes,
+            sequence: content?.sequence, message: content?.message, isForwarded: arrival.isForwarded
+        )
     }
 }

@@ -32,6 +32,7 @@ extension String {
     /// Spaces, colons, hyphens and quotation marks are ignored, because people copy them along with
     /// a key.
     package var looksLikeSecretKey: Bool {
+        guard utf8.count >= Self.minimumKeyDigits else { return false }
         let digits = utf8.filter { !" :-\"'\t\r\n".utf8.contains($0) }
         return digits.count >= Self.minimumKeyDigits && digits.allSatisfy(\.isHexadecimalDigit)
     }
@@ -49,6 +50,10 @@ extension String {
     /// A component of a path is not treated as a key, because Docker names its volumes with 64
     /// hexadecimal digits.
     package var withKeysRedacted: String {
+        // Every log line comes through here, and hardly any has enough digits for a key.
+        guard utf8.count(where: { $0.isHexadecimalDigit }) >= Self.minimumKeyDigits else {
+            return self
+        }
         var shown: [UInt8] = []
         var rest = Array(utf8)[...]
         while !rest.isEmpty {

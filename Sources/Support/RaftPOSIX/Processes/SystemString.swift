@@ -17,8 +17,7 @@ extension String {
     /// `systemBytes` can restore them.
     package init(systemBytes bytes: some Sequence<UInt8>) {
         var rest = Array(bytes)[...]
-        // This fast path matters because the whole environment is decoded several times at startup,
-        // and the loop below is slow.
+        // The loop below is slow, and hardly ever needed.
         if let plain = String(validating: rest, as: UTF8.self), !plain.mayHaveEscapes {
             self = plain
             return
@@ -67,6 +66,13 @@ extension String {
 
     /// Decodes a C string, preserving any bytes that are not valid UTF-8.
     init(systemString pointer: UnsafePointer<CChar>) {
+        // The whole environment is decoded several times at startup, so the usual case is quick.
+        if unsafe strchr(pointer, 0xF4) == nil,
+            let plain = unsafe String(validatingCString: pointer)
+        {
+            self = plain
+            return
+        }
         let bytes = unsafe UnsafeBufferPointer(start: pointer, count: strlen(pointer))
         self.init(systemBytes: unsafe bytes.map { UInt8(bitPattern: $0) })
     }

@@ -23,7 +23,7 @@ private final class Attack {
     }
 
     /// All datagrams between the peers so far, including lost ones.
-    var captured: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
+    var captured: [Forgery] { proxy.arrivals.map { ($0.route, $0.bytes) } }
 
     /// Waits for a leader, and then lets the cluster run for half a second.
     func settle(after term: Term? = nil) throws -> LeaderAndTerm {
