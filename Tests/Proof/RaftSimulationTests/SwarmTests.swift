@@ -103,8 +103,22 @@ struct SwarmTests {
         let mixes = Set((UInt64(0)..<100).map { Settings.swarmTest(peers: 3, seed: $0).mix })
         #expect(mixes.count == 100)
         for kind in FaultKind.allCases {
-            #expect(mixes.contains { $0[kind] > 0 }, "\(kind) never strikes")
+            #expect(mixes.contains { $0[kind] > 0 }, "\(kind) is in no mix")
         }
+    }
+
+    @Test("every kind of fault really strikes if it is in the mix")
+    func strikes() {
+        // Priorities do not strike. They are settings, which show only after the faults have ended.
+        var unseen = FaultKind.allCases.filter { $0 != .priority }
+        for seed in UInt64(0)..<30 where !unseen.isEmpty {
+            var settings = Settings.swarmTest(peers: 3, seed: seed)
+            for kind in unseen { settings.requireFault(kind) }
+            var run = SimulatedOperator(settings)
+            run.cluster.run(for: .seconds(5))
+            unseen.removeAll { run.cluster.statistics.faults[$0] > 0 }
+        }
+        #expect(unseen == [])
     }
 
     @Test("a cluster under a steady load commits the clients' proposals and loses none")

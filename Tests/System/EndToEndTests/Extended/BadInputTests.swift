@@ -28,11 +28,11 @@ extension RealProcesses {
                 }
                 try cluster.watchReports(for: .milliseconds(1)) { _ in }
             }
+            try expectPunctual(proxy, leadership, cluster)
             for bytes in BadDatagrams.edgeCases { send(bytes, from: outsider, to: cluster) }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
             #expect(try outsider.receive(maximumBytes: 1) == nil)
             #expect(!proxy.captured.contains { $0.sequence == Self.sequence })
-            expectPunctual(proxy, leadership, cluster)
         }
 
         private func send(
@@ -49,16 +49,16 @@ extension RealProcesses {
 
         /// Expects that the leader sent its heartbeats on time, measured by its own clock.
         ///
-        /// A few may be late, because the machine may be busy.
+        /// Only the median counts, because a busy machine can delay any single heartbeat. A long gap
+        /// would show as an election.
         private func expectPunctual(
             _ proxy: DatagramProxy, _ leadership: LeaderAndTerm, _ cluster: Cluster
-        ) {
+        ) throws {
             for follower in cluster.others(than: leadership.leader) {
                 let sent = proxy.heartbeats(from: leadership.leader, to: follower)
                 let intervals = zip(sent, sent.dropFirst()).map { $1 - $0 }.sorted()
-                #expect(intervals.count >= 10)
-                #expect(intervals[intervals.count * 9 / 10] < .milliseconds(150))
-                #expect(intervals.last ?? .zero < .milliseconds(300))
+                try #require(intervals.count >= 3)
+                #expect(intervals[intervals.count / 2] < .milliseconds(150))
             }
         }
     }

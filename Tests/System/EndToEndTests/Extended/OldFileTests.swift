@@ -1,5 +1,6 @@
 import RaftPOSIX
 import Raft
+import RaftClient
 import RaftTesting
 import RaftWire
 import Testing
@@ -54,18 +55,11 @@ extension RealProcesses {
                 try cluster.configure(id, peers: three)
                 try cluster[id].start()
             }
-            let before = try cluster.waitForCondition("the leader of three", upTo: .seconds(10)) {
-                _ in
-                cluster.peers.prefix(3).allSatisfy { peer in
-                    !(peer.lines(forEvent: "following") + peer.lines(forEvent: "leadershipWon"))
-                        .isEmpty
-                } ? true : nil
-            }
-            #expect(before)
+            let before = try cluster.waitForLeader()
             for id in cluster.runningIDs { try cluster[id].kill() }
             for id in three { try cluster.configure(id, peers: cluster.ids) }
             try cluster.startAll()
-            try cluster.waitForLeader()
+            try cluster.waitForLeader(among: cluster.ids, after: before.term)
             try cluster.waitUntilAllMayVote()
         }
     }

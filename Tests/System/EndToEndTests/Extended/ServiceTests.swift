@@ -208,7 +208,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "when a frozen machine resumes after losing leadership, its copy of the service is killed"
+            "when a frozen machine resumes after losing leadership, its service is fenced off and killed"
         )
         func pausedMachine() throws {
             let stage = try ServiceStage(peers: 3, command: ServiceStage.writer)
@@ -218,11 +218,23 @@ extension RealProcesses {
             for process in machine { try process.send(.stop) }
             let second = try stage.waitForRun(after: 1)
             #expect(second.term > first.term)
-            for process in machine.reversed() { try process.send(.resume) }
+            // The service wakes up before its guard, so only the fencing token stops its writes.
+            try machine[2].send(.resume)
+            try stage.cluster.waitForCondition("a write with the old term", upTo: .seconds(10)) {
+                _ in
+                let offered = stage.cluster.directory.read("store").split(separator: "\n")
+                let later = offered.drop { $0 != "\(second.term)" }
+                return later.contains("\(first.term)") ? true : nil
+            }
+            for process in machine.prefix(2).reversed() { try process.send(.resume) }
             try stage.cluster.waitForCondition("the old command's end", upTo: .seconds(5)) { _ in
                 machine[2].exists ? nil : true
             }
-            #expect(Set(stage.accepted) == [first.term, second.term])
+            let accepted = stage.accepted
+            #expect(Set(accepted) == [first.term, second.term])
+            try stage.cluster.waitForCondition("the new leader's writes", upTo: .seconds(10)) { _ in
+                stage.accepted.count > accepted.count ? true : nil
+            }
         }
 
         @Test(
