@@ -315,7 +315,7 @@ let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
         [
             "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
-            "RaftService", "RaftExploration", "RaftSimulation",
+            "RaftService", "RaftVerdict", "RaftExploration", "RaftSimulation",
         ]
     } else if isDependency || isSet("RAFT_DEBUG") {
         []

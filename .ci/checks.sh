@@ -35,8 +35,7 @@ imports() {
     refuse_import '[A-Za-z_]+' Sources/Raft
     refuse_import '[A-BD-Za-z_][A-Za-z_]*' Sources/Peer/RaftAuthentication # All but CRaftBytes.
     refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/RaftPOSIX/'
-    refuse_import 'Foundation|FoundationNetworking|XCTest' Sources
-    refuse_import 'FoundationEssentials' Sources '^Sources/Proof/RaftTesting/'
+    refuse_import 'Foundation[A-Za-z]*|XCTest' Sources
     # The thread sanitizer crashes now and then on an empty value that generic code passes on.
     if git grep -n SystemRandomNumberGenerator -- 'Sources/*.swift'; then fail "use SystemGenerator"; fi
     # The floor plan: a folder imports only Support and the folders above it. raftsim is the front of Proof.
@@ -191,7 +190,8 @@ sanitized=(--sanitize=thread --scratch-path .build-tsan "${quick[@]}")
 threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
 
 # These suites only compute texts and verdicts on one thread, which takes minutes with the sanitizer and shows no race.
-without_threads='[.](RecordedVerdict|StateWording|Precedence)Tests/'
+without_threads='[.]([A-Za-z]*(Advice|Verdict|View)|BackupReader|Finding|HeadlineBuilder|Import|Invitation|JoinProgress'
+without_threads+='|LeaderGap|LeaderTimeline|Outage|Precedence|QueryScheduler|ServiceMove|State|StateWording|Watch)Tests/'
 
 sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
 

@@ -30,14 +30,18 @@ def free_ports(count, kind=socket.SOCK_STREAM):
     return ports
 
 
-def wait(act, words, seconds=30, pause=0.01):
-    """Repeats `act` until it returns something true, and returns that."""
-    end = time.monotonic() + seconds
+def wait(act, words, seconds=30, pause=None):
+    """Repeats `act` until it returns something true, and returns that.
+
+    Most acts start a program, so the pause between them grows from 10 to 100 ms, unless it is given.
+    """
+    start = time.monotonic()
+    end = start + seconds
     while time.monotonic() < end:
         value = act()
         if value:
             return value
-        time.sleep(pause)
+        time.sleep(min(0.1, 0.01 + (time.monotonic() - start) / 20) if pause is None else pause)
     raise AssertionError(f"not within {seconds} s: {words}")
 
 
