@@ -110,6 +110,7 @@ built=.build/release
 
 # The build that users get. The optimizer can crash on code that a debug build accepts.
 release_build() {
+    printf 'Building all programs with optimization; the first time takes five to ten minutes on two cores.\n'
     build -c release --static-swift-stdlib -debug-info-format none
     # Not every build system creates this link.
     ln -sfnr "$(swift build -c release --show-bin-path)" "$built"
@@ -146,9 +147,10 @@ packages() {
     place=$(mktemp -d)
     ./run-cluster.sh package --from "$built" "$place/raft.tar.gz"
     tar -xzf "$place/raft.tar.gz" -C "$place"
-    "$place/raft/install.sh" install --prefix "$place/prefix"
+    # The installer's advice about the next steps would mislead, because this installation is only a trial.
+    "$place/raft/install.sh" install --prefix "$place/prefix" >/dev/null
     "$place/prefix/bin/raftd" --version
-    "$place/raft/install.sh" uninstall --prefix "$place/prefix"
+    "$place/raft/install.sh" uninstall --prefix "$place/prefix" >/dev/null
     [[ -z $(find "$place/prefix" -type f) ]] || fail "uninstall leaves files in $place/prefix"
     rm -r "$place"
     ./run-cluster.sh package --from "$built" .build/raft.deb
