@@ -196,7 +196,7 @@ build() {
         fail 70 "$names could not be built; see above"
     fi
     # The README relies on the link .build/debug, which not every build system creates.
-    output=$(RAFT_ONLY=$targets swift build --package-path "$checkout" --show-bin-path)
+    output=$(RAFT_ONLY=$targets swift build --package-path "$checkout" --show-bin-path 2>/dev/null) || true
     if [[ -d $output && ! $output -ef $bin ]]; then ln -sfnr "$output" "$bin"; fi
     mv "$run_dir/building.$$" "$stamp"
 }
