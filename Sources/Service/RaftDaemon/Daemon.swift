@@ -39,8 +39,8 @@ package struct Daemon: ~Copyable {
         let signals = try HostFailure.wrappingSystemError { () throws(SystemError) in
             SignalPipe.ignoreBrokenPipes()
             return try SignalPipe(
-                [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged], despiteNohup: true
-            )
+                [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged],
+                despiteNohup: true, untilExit: true)
         }
         // Core dumps are disabled for two reasons. Other processes must not read the keys from this
         // process's memory, and after a crash systemd lets the guard finish only if no core was

@@ -120,6 +120,20 @@ extension RealProcesses {
             #expect(exit == .status(0))
         }
 
+        @Test("a peer exits with status 0 even if SIGTERM is repeated while it exits", .long)
+        func terminateRepeatedly() throws {
+            for _ in 1...10 {
+                let cluster = try startedCluster(1)
+                let peer = cluster[try cluster.waitForLeader().leader]
+                let end = Instant.now + .seconds(10)
+                while try peer.reap() == nil, Instant.now < end {
+                    peer.send(.terminate)
+                    Poll.sleep(for: .microseconds(100))
+                }
+                #expect(try peer.reap() == .status(0))
+            }
+        }
+
         @Test("a leader that receives no datagrams steps down, and another peer becomes leader")
         func deafLeader() throws {
             let cluster = try startedCluster(3, proxied: true)

@@ -29,7 +29,9 @@ private func recordSignal(_ number: CInt) {
 package struct SignalPipe: ~Copyable {
     private let reader: FileDescriptor
     private let writer: FileDescriptor
-    private let watched: [Signal]
+
+    /// The signals whose default action returns when this pipe is released.
+    private let restored: [Signal]
 
     /// The descriptor to wait on with ``Poll``, which is readable when a signal has arrived.
     package var descriptor: CInt { reader.rawValue }
@@ -41,9 +43,14 @@ package struct SignalPipe: ~Copyable {
     /// for. A program that does not exit on that signal can pass `despiteNohup` to receive it
     /// anyway.
     ///
+    /// With `untilExit`, the handlers stay after the pipe is released. A repeated signal then cannot
+    /// kill a program that is already exiting, which would replace its exit status.
+    ///
     /// - Precondition: No other signal pipe exists, and all of the signals can be caught.
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
-    package init(_ signals: [Signal], despiteNohup: Bool = false) throws(SystemError) {
+    package init(
+        _ signals: [Signal], despiteNohup: Bool = false, untilExit: Bool = false
+    ) throws(SystemError) {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
@@ -51,7 +58,8 @@ package struct SignalPipe: ~Copyable {
             expected: -1, desired: writer.rawValue, ordering: .sequentiallyConsistent)
         precondition(isOnly, "a process has one signal pipe at a time")
         pendingSignals.store(0, ordering: .sequentiallyConsistent)
-        self.watched = signals.filter { $0 != .hangUp || despiteNohup || !isIgnored($0) }
+        let watched = signals.filter { $0 != .hangUp || despiteNohup || !isIgnored($0) }
+        self.restored = untilExit ? [] : watched
         self.reader = reader
         self.writer = writer
         for signal in watched { setHandler(for: signal, to: recordSignal) }
@@ -91,7 +99,7 @@ package struct SignalPipe: ~Copyable {
     }
 
     deinit {
-        for signal in watched { setHandler(for: signal, to: SIG_DFL) }
+        for signal in restored { setHandler(for: signal, to: SIG_DFL) }
         pipeWriteDescriptor.store(-1, ordering: .sequentiallyConsistent)
     }
 }
