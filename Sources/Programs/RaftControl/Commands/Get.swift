@@ -67,7 +67,7 @@ extension CommandContext {
     fileprivate func watchKey(_ key: StoreKey, in initialStore: any StoreAccess) throws
         -> ExitStatus
     {
-        let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        let signals = try SignalPipe([.interrupt, .terminate, .hangUp], untilExit: true)
         // Signals are noticed only between requests, so every request after the first has a short
         // timeout.
         let pollingStore = try openStore(waitingAtMost: .seconds(1))

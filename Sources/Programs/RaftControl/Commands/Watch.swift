@@ -23,7 +23,7 @@ extension Command {
             ])
     ) { context in
         var watch = try ClusterWatch(context)
-        let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        let signals = try SignalPipe([.interrupt, .terminate, .hangUp], untilExit: true)
         while signals.next() == nil, StandardStream.output.hasReader {
             try watch.pollAndPrintLeaderChange(interruptedBy: signals.descriptor)
         }

@@ -123,10 +123,10 @@ extension Command {
         _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext,
         beforeURL: String
     ) throws -> ExitStatus {
+        let signals = try SignalPipe([.terminate, .interrupt], untilExit: true)
         let url = "http://\(address)/"
         try context.write(
             json: JSONWriter.objectLine { $0.write(url, "url") }, lines: [beforeURL + url])
-        let signals = try SignalPipe([.terminate, .interrupt])
         ServiceManager.notify("READY=1")
         try server.run(wakingOn: signals.descriptor) { signals.next() != nil }
         ServiceManager.notify("STOPPING=1")

@@ -87,7 +87,8 @@ package final class GuardProcess {
         SignalPipe.ignoreBrokenPipes()
         // The guard ignores termination signals. `raftd` receives them too, and then sends an
         // order.
-        let signals = try SignalPipe([.childChanged, .terminate, .interrupt, .hangUp])
+        let signals = try SignalPipe(
+            [.childChanged, .terminate, .interrupt, .hangUp], untilExit: true)
         let timer = try SuspendAwareTimer()
         let tasks = try GuardTasks(options)
         let adopted = try UDPSocket(adopting: socket)
