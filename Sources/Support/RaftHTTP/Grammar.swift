@@ -45,10 +45,7 @@ extension ArraySlice<UInt8> {
 
     /// Parses a host with an optional port, as it appears in the `Host` header or in an absolute
     /// URL (RFC 9110, §7.2).
-    ///
-    /// - Returns: The host in lowercase, or an empty string if there is none. An IPv6 address keeps
-    ///   its brackets.
-    func parseHost() throws(Status) -> String {
+    func parseAuthority() throws(Status) -> Authority {
         let isLiteral = first == UInt8(ascii: "[")
         let inner = dropFirst(isLiteral ? 1 : 0).prefix { byte in
             byte == .colon ? isLiteral : byte.isHostByte
@@ -59,6 +56,7 @@ extension ArraySlice<UInt8> {
         }
         let isPortNumber = port.first == .colon && port.dropFirst().allSatisfy(\.isDigit)
         guard port.isEmpty || isPortNumber else { throw .badRequest }
-        return String(decoding: self[..<port.startIndex].lowercased, as: UTF8.self)
+        let host = String(decoding: self[..<port.startIndex].lowercased, as: UTF8.self)
+        return Authority(host: host, port: UInt16(port.dropFirst().text))
     }
 }

@@ -56,6 +56,9 @@ package struct Request: Hashable, Sendable {
     /// HTTP/1.0 allows.
     package let host: String?
 
+    /// The port that follows ``host``, or `nil` if the request names none.
+    package var port: UInt16?
+
     /// Whether the connection should stay open for another request.
     package let keepsAlive: Bool
 

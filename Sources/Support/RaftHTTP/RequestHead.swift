@@ -12,9 +12,11 @@ struct RequestHead {
         for field in lines.dropFirst() { try fields.parseLine(field) }
         try fields.validateHost(isHTTP11: line.isHTTP11)
         let method = try line.method(among: limits.methods)
+        let authority = line.authority ?? fields.authority
         var request = Request(
-            method, path: line.path, host: line.host ?? fields.host,
+            method, path: line.path, host: authority?.host,
             keepsAlive: fields.keepsAlive ?? line.isHTTP11)
+        request.port = authority?.port
         request.query = line.query
         request.ifMatch = fields.values["if-match"]
         request.ifNoneMatch = fields.values["if-none-match"]
@@ -45,7 +47,7 @@ private struct RequestLine {
     ///
     /// For such a target, "a server MUST ignore the received Host header field (if any) and instead
     /// use the host information of the request-target" (RFC 9112, §3.2.2).
-    let host: String?
+    let authority: Authority?
 
     let isHTTP11: Bool
 
@@ -59,7 +61,7 @@ private struct RequestLine {
         method = line[..<first].text
         let target = try Self.parseTarget(
             line[(first + 1)..<second], allowsAsterisk: method == "OPTIONS")
-        host = target.host
+        authority = target.authority
         path = target.path
         query = target.query
     }
@@ -93,24 +95,24 @@ private struct RequestLine {
     /// also be `*`, which means the server as a whole.
     private static func parseTarget(
         _ target: ArraySlice<UInt8>, allowsAsterisk: Bool
-    ) throws(Status) -> (host: String?, path: String, query: String?) {
+    ) throws(Status) -> (authority: Authority?, path: String, query: String?) {
         if allowsAsterisk, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
         else { throw .badRequest }
         var rest = target
-        var host = String?.none
+        var authority = Authority?.none
         let scheme = "http://".utf8
         if target.starts(with: scheme) {
-            let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
-            host = try authority.parseHost()
+            let bytes = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
+            authority = try bytes.parseAuthority()
             // "An 'http' URI with an empty host identifier" is invalid (RFC 9110, §4.2.1).
-            guard host?.isEmpty == false else { throw .badRequest }
-            rest = target[authority.endIndex...]
+            guard authority?.host.isEmpty == false else { throw .badRequest }
+            rest = target[bytes.endIndex...]
         }
         guard rest.first == UInt8(ascii: "/") else { throw .badRequest }
         let path = rest.prefix { $0 != UInt8(ascii: "?") }
         let query = rest.dropFirst(path.count)
-        return (host, path.text, query.isEmpty ? nil : query.dropFirst().text)
+        return (authority, path.text, query.isEmpty ? nil : query.dropFirst().text)
     }
 }
 
@@ -121,7 +123,7 @@ private struct HeaderFields {
     /// It is `nil` if the request does not say.
     private(set) var keepsAlive: Bool?
 
-    private(set) var host: String?
+    private(set) var authority: Authority?
 
     /// The header values to copy into the `Request`, keyed by lowercase header name.
     private(set) var values: [String: String] = [:]
@@ -163,7 +165,7 @@ private struct HeaderFields {
     private mutating func addField(named name: String, value: String) throws(Status) {
         switch name {
         case "host":
-            host = try ArraySlice(value.utf8).parseHost()
+            authority = try ArraySlice(value.utf8).parseAuthority()
             hostFieldCount += 1
         case "connection":
             for option in value.lowercased().split(separator: ",") {

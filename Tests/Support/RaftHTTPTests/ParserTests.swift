@@ -28,7 +28,7 @@ struct ParserTests {
             parse("GET /leader HTTP/1.1\r\nHost: a\r\n\r\n") == .request(expectedRequest("/leader"))
         )
         #expect(
-            parse("HEAD /state?x=1 HTTP/1.1\r\nhOsT:\t[::1]:7080 \r\nA: b\r\n\r\n")
+            parse("HEAD /state?x=1 HTTP/1.1\r\nhOsT:\t[::1] \r\nA: b\r\n\r\n")
                 == .request(expectedRequest("/state", .head, host: "[::1]", query: "x=1")))
         #expect(
             parse("\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n") == .request(expectedRequest("/")),
@@ -65,19 +65,20 @@ struct ParserTests {
     }
 
     @Test(
-        "a request's host comes from an absolute-form target or else from the Host header, without the port",
+        "a request's host and port come from an absolute-form target or else from the Host header",
         arguments: [
-            ("GET / HTTP/1.1\r\nHost: DB1.Example:7080", "db1.example"),
-            ("GET / HTTP/1.1\r\nHost: 10.0.0.1", "10.0.0.1"),
-            ("GET / HTTP/1.1\r\nHost: [FE80::1%25a]:80", "[fe80::1%25a]"),
-            ("GET / HTTP/1.1\r\nHost: a:", "a"), ("GET / HTTP/1.1\r\nHost:", ""),
-            ("GET / HTTP/1.0\r\nHost: a", "a"), ("GET / HTTP/1.0", nil),
-            ("GET http://b.example:80/ HTTP/1.1\r\nHost: a", "b.example"),
-            ("GET http://b.example/ HTTP/1.0", "b.example"),
-        ])
-    func host(head: String, host: String?) {
-        let outcome = parse("\(head)\r\nConnection: close\r\n\r\n")
-        #expect(outcome == .request(Request(path: "/", host: host, keepsAlive: false)))
+            ("GET / HTTP/1.1\r\nHost: DB1.Example:7080", "db1.example", 7080),
+            ("GET / HTTP/1.1\r\nHost: 10.0.0.1", "10.0.0.1", nil),
+            ("GET / HTTP/1.1\r\nHost: [FE80::1%25a]:80", "[fe80::1%25a]", 80),
+            ("GET / HTTP/1.1\r\nHost: a:", "a", nil), ("GET / HTTP/1.1\r\nHost:", "", nil),
+            ("GET / HTTP/1.0\r\nHost: a", "a", nil), ("GET / HTTP/1.0", nil, nil),
+            ("GET http://b.example:80/ HTTP/1.1\r\nHost: a:81", "b.example", 80),
+            ("GET http://b.example/ HTTP/1.0", "b.example", nil),
+        ] as [(String, String?, UInt16?)])
+    func host(head: String, host: String?, port: UInt16?) {
+        var expected = Request(path: "/", host: host, keepsAlive: false)
+        expected.port = port
+        #expect(parse("\(head)\r\nConnection: close\r\n\r\n") == .request(expected))
     }
 
     @Test(
