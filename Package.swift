@@ -151,7 +151,8 @@ let package = Package(
             "RaftService", "RaftStorage"),
         program(
             "Programs/raftplay", "CRaftPlayground", "Raft", "RaftAuthentication", "RaftCommandLine",
-            "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftWire"),
+            "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftStore",
+            "RaftWire"),
         program(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",
             "RaftPage", "RaftSimulation"),

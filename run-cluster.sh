@@ -63,9 +63,9 @@ usage: $script [start] [N] [-- COMMAND...]
        $script demo [--page] [N] [-- COMMAND...]
            kill three leaders and freeze a fourth, and show how each one is
            replaced; --page shows it in a browser as well
-       $script play [N]
-           start another N peers (default 5) that you can kill, freeze and cut
-           off in a browser, and watch their votes
+       $script play [N] [--port PORT] [--listen ADDRESS]
+           start another N peers (default 5) that you can break in a browser,
+           and watch their votes and logs (default 127.0.0.1, port 7080)
        $script install [--prefix DIR]
            build a release, and install programs, manual pages, completions and
            systemd units (default /usr/local)
@@ -845,7 +845,7 @@ demo() {
 play() {
     programs+=(raftplay)
     build
-    exec "$bin/raftplay" --peers "${1:-5}" --lessons "$checkout/lessons"
+    exec "$bin/raftplay" --peers "${1:-5}" --lessons "$checkout/lessons" "${options[@]}"
 }
 
 # The command line ------------------------------------------------------------------------------
@@ -866,6 +866,11 @@ parse_arguments() {
             options+=("${@:1:2}")
             shift $(($# > 1))
             ;;
+        --port | --listen)
+            [[ ${2:-} == [!-]* ]] || usage_error "$1 needs a value"
+            options+=("$1=$2")
+            shift
+            ;;
         [0-9]* | -[0-9]*) operands+=("$1") ;;
         -*) options+=("$1") ;;
         *) if [[ -z $command ]]; then command=$1; else operands+=("$1"); fi ;;
@@ -880,6 +885,7 @@ parse_arguments() {
 allow_options() {
     local option
     for option in "${options[@]}"; do
+        [[ $option != --port=* && $option != --listen=* ]] || option=${option%%=*}
         is_one_of "$option" "$@" || usage_error "$command has no option $option"
     done
     if ((${#service[@]} > 0)) && ! is_one_of "$command" start demo; then
@@ -922,7 +928,7 @@ demo)
     demo "$operand"
     ;;
 play)
-    allow_options
+    allow_options --port --listen
     [[ ${operands[*]} =~ ^[3-5]?$ ]] || usage_error "play takes a number from 3 to 5"
     play "$operand"
     ;;

@@ -12,15 +12,31 @@ static const char script[] = {
     ,
 #embed "Source/observed.js"
     ,
-#embed "Source/explanations.js"
+#embed "Source/rules.js"
+    ,
+#embed "Source/sentences.js"
+    ,
+#embed "Source/facts.js"
+    ,
+#embed "Source/present.js"
+    ,
+#embed "Source/datagrams.js"
     ,
 #embed "Source/stretched.js"
     ,
+#embed "Source/logs.js"
+    ,
 #embed "Source/peers.js"
+    ,
+#embed "Source/experiments.js"
+    ,
+#embed "Source/slowmotion.js"
     ,
 #embed "Source/replay.js"
     ,
 #embed "Source/layout.js"
+    ,
+#embed "Source/connection.js"
     ,
 #embed "Source/playground.js"
     , 0};

@@ -21,7 +21,7 @@ final class PlaygroundCluster {
     /// How often a peer is recorded even if nothing has changed.
     ///
     /// The page forgets old records, and must still find every peer's state among the recent ones.
-    private static let repeatInterval = Duration.milliseconds(500)
+    static let repeatInterval = Duration.milliseconds(500)
 
     /// How long a running peer may be silent before the page says that it does not answer.
     private static let silenceTimeout = Duration.seconds(2)
@@ -34,19 +34,24 @@ final class PlaygroundCluster {
         var lastReport: StateReport?
         var lastRecorded = Instant.zero
         var lastHeard = Instant.now
+
+        /// The term that the peer leads, according to its latest report or AppendEntries.
+        var ledTerm: Term?
     }
 
     let peers: [PlaygroundPeer]
+    let codec = DatagramCodec(cluster: name)
     var timeline = Timeline()
+    var relay: Relay
+    private(set) var logs = ObservedLogs()
 
-    private var relay: Relay
     private let poller: StatePoller
     private let startDeadline = Instant.now + startTimeout
+    private var lastAdvance = Instant.now
     private var observations: [NodeID: Observations] = [:]
 
     /// Writes the cluster file, and starts the peers.
     init(size: UInt64, raftd: String, in directory: ClusterDirectory) throws {
-        let codec = DatagramCodec(cluster: Self.name)
         peers = try (1...size).map { try PlaygroundPeer(NodeID($0), raftd: raftd, in: directory) }
         relay = Relay(between: peers, codec: codec)
         poller = try StatePoller(codec: codec)
@@ -75,6 +80,14 @@ final class PlaygroundCluster {
     /// When ``advance()`` must be called at the latest.
     var deadline: Instant { poller.deadline }
 
+    /// The number of peers that make a majority.
+    var majority: Int { peers.count / 2 + 1 }
+
+    /// The peer without a fault that leads the latest term, or `nil` if there is none.
+    var leader: PlaygroundPeer? {
+        peers.first { $0.fault == nil && observations[$0.id]?.ledTerm == timeline.leaderTerm }
+    }
+
     /// Returns whether the cluster has elected its first leader, and throws if it will not.
     func hasStarted() throws(StartFailure) -> Bool {
         if let peer = peers.first(where: \.isDown) {
@@ -89,6 +102,11 @@ final class PlaygroundCluster {
 
     /// Forwards the waiting datagrams, and records what the peers have done.
     func advance() throws {
+        // If the playground itself has stood still, the peers had no queries to answer.
+        if Instant.now - lastAdvance >= Self.repeatInterval {
+            for peer in peers { observations[peer.id]?.lastHeard = .now }
+        }
+        lastAdvance = .now
         // The replies are read first, so that any datagram that makes one outdated is seen before
         // that reply is recorded.
         let replies = try poller.receiveReplies(from: peers)
@@ -118,9 +136,15 @@ final class PlaygroundCluster {
         for peer in peers { peer.killWithGuard() }
     }
 
-    private func forwardDatagrams() throws(SystemError) {
+    /// Passes on and records the waiting datagrams.
+    func forwardDatagrams() throws(SystemError) {
         for datagram in try relay.forwardWaitingDatagrams() {
-            timeline.add(datagram)
+            let log = logs[datagram.sender]
+            logs.update(with: datagram)
+            timeline.add(datagram, logs, hasChangedLog: logs[datagram.sender] != log)
+            if case .appendEntries(let request) = datagram.message {
+                observations[datagram.sender, default: Observations()].ledTerm = request.term
+            }
             poller.invalidateReplies(of: datagram.sender)
             observations[datagram.sender, default: Observations()].lastHeard = .now
         }
@@ -130,6 +154,7 @@ final class PlaygroundCluster {
         poller.invalidateReplies(of: peer.id)
         // A restored peer needs a moment before it can answer.
         observations[peer.id, default: Observations()].lastHeard = .now
+        if peer.isDown { observations[peer.id]?.ledTerm = nil }
         recordWithoutReport(peer)
     }
 
@@ -140,7 +165,9 @@ final class PlaygroundCluster {
         guard
             age >= Self.repeatInterval || report.differsVisibly(from: known.lastReport, after: age)
         else { return }
-        timeline.add(peer, report: report)
+        logs.update(with: report)
+        timeline.add(peer, report: report, logs)
+        observations[peer.id]?.ledTerm = report.role == .leader ? report.term : nil
         observations[peer.id]?.lastReport = report
         observations[peer.id]?.lastRecorded = .now
     }
@@ -155,12 +182,12 @@ final class PlaygroundCluster {
     }
 
     private func recordWithoutReport(_ peer: PlaygroundPeer) {
-        timeline.add(peer, lastReport: observations[peer.id]?.lastReport)
+        timeline.add(peer, lastReport: observations[peer.id]?.lastReport, logs)
         observations[peer.id]?.lastRecorded = .now
     }
 }
 
-/// The reason why the playground's cluster has not started.
+/// The reason why the playground has not started.
 struct StartFailure: Error, CustomStringConvertible {
     let description: String
 }
@@ -169,7 +196,8 @@ extension StateReport {
     /// Returns whether the page would draw this report differently from one that is `age` older.
     fileprivate func differsVisibly(from old: StateReport?, after age: Duration) -> Bool {
         guard let old, role == old.role, term == old.term, votedFor == old.votedFor,
-            leader == old.leader, holdsLease == old.holdsLease
+            leader == old.leader, holdsLease == old.holdsLease, lastLog == old.lastLog,
+            commitIndex == old.commitIndex
         else { return true }
         guard let timer = electionTimer, let oldTimer = old.electionTimer else {
             return electionTimer != old.electionTimer

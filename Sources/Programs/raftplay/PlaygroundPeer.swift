@@ -30,6 +30,9 @@ final class PlaygroundPeer {
 
     private(set) var fault: Fault?
 
+    /// Whether the network is split, and this peer is on its smaller side.
+    var isInMinority = false
+
     private var process: ChildProcess?
     private let raftd: String
     private let directory: ClusterDirectory

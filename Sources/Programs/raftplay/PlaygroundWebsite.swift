@@ -1,13 +1,12 @@
 import CRaftPlayground
 import Raft
-import RaftAuthentication
 import RaftHTTP
 import RaftHTTPSockets
 import RaftJSON
 import RaftPOSIX
 import RaftPage
 
-/// The playground's HTTP server, which listens on 127.0.0.1 only.
+/// The playground's HTTP server.
 ///
 /// | request | result |
 /// | --- | --- |
@@ -16,20 +15,25 @@ import RaftPage
 /// | `GET /election` | the records of the latest election |
 /// | `GET /lessons/NAME.html` | a lesson, if `raftsim --stories` has written it |
 /// | `POST /peers/2/kill` | causes a ``Fault``; `restore` in place of its name undoes it |
+/// | `POST /cluster/write` | starts an ``Experiment`` |
 ///
-/// Any website that the viewer has open can send requests to 127.0.0.1, and so can any user of the
-/// machine. An action therefore needs both the playground's own `Origin` and the random token, which
-/// only the printed address contains.
+/// ``Access`` decides who may send these requests.
 final class PlaygroundWebsite {
+    private let access: Access
     private let cluster: PlaygroundCluster
+    private let experiments: Experiments
     private let lessonsDirectory: String
-    private let token = randomHexadecimal(digits: 32)
     private let listener: TCPListener
     private var sockets: HTTPSockets
     private var server: HTTPServer
 
-    init(for cluster: PlaygroundCluster, lessons: String) throws(SystemError) {
-        let listener = try TCPListener(boundTo: .anyLoopbackPort)
+    /// Tells this playground from an earlier one on the same port, whose page may still be open.
+    private let runID = randomHexadecimal(digits: 8)
+
+    init(
+        for cluster: PlaygroundCluster, _ experiments: Experiments, lessons: String,
+        listener: consuming TCPListener, access: Access
+    ) throws(SystemError) {
         sockets = try HTTPSockets(
             listener: listener.descriptor, bytesPerRead: 4_096, acceptsPerIteration: 64)
         var limits = RaftHTTP.Limits()
@@ -38,19 +42,14 @@ final class PlaygroundWebsite {
         limits.maximumStreams = 16
         // A new stream begins with all recent records, which must fit.
         limits.streamBacklogBytes = 1 << 22
-        limits.allowedMethodsForPath = { $0.hasPrefix("/peers/") ? [.post] : [.get, .head] }
+        limits.allowedMethodsForPath = { Self.isAction($0) ? [.post] : [.get, .head] }
         server = HTTPServer(limits)
         self.listener = listener
+        self.access = access
         self.cluster = cluster
+        self.experiments = experiments
         lessonsDirectory = lessons
     }
-
-    private var origin: String { "http://\(listener.localAddress)" }
-
-    /// The address for the viewer to open.
-    ///
-    /// The token comes after the `#`, so the browser sends it only when the page asks it to.
-    var address: String { "\(origin)/#\(token)" }
 
     /// The descriptor that the event loop must wait on.
     var descriptor: CInt { sockets.descriptor }
@@ -82,83 +81,100 @@ final class PlaygroundWebsite {
     }
 
     private func answer(_ request: Request, on number: Int, at now: Instant) {
-        guard request.path == "/events", request.method == .get, hasOwnHost(request) else {
-            return server.respond(response(to: request), to: number, at: now)
+        do {
+            try access.checkHost(of: request)
+            if request.path == "/events", request.method == .get {
+                try beginStream(for: request, on: number, at: now)
+            } else {
+                server.respond(try response(to: request), to: number, at: now)
+            }
+        } catch {
+            server.respond(error.response, to: number, at: now)
         }
+    }
+
+    private func beginStream(for request: Request, on number: Int, at now: Instant) throws(Refusal)
+    {
+        if let query = request.query, query.hasPrefix("run="), query != "run=\(runID)" {
+            throw Refusal(.conflict, "This page belongs to an earlier playground. Reload it.")
+        }
+        try access.checkReading(request)
         guard server.beginStream(to: number, at: now) else { return }
         let records = array(cluster.timeline.recentRecords)
         server.publish(.event("records", data: records), to: number, at: now)
     }
 
-    /// Returns whether a request names this server by its address.
-    ///
-    /// Under any other name, the request may come from a website that has pointed its own domain
-    /// at 127.0.0.1 (DNS rebinding).
-    private func hasOwnHost(_ request: Request) -> Bool {
-        request.host == listener.localAddress.hostText
-    }
-
-    private func response(to request: Request) -> Response {
-        guard hasOwnHost(request) else {
-            return refusal(.misdirectedRequest, "Open the playground at \(origin)/ instead.")
+    private func response(to request: Request) throws(Refusal) -> Response {
+        if Self.isAction(request.path) {
+            try performAction(request)
+            return Response(.noContent)
         }
-        if request.path.hasPrefix("/peers/") { return performAction(request) }
         guard request.method == .get || request.method == .head else {
-            return refusal(.methodNotAllowed, "This path can only be read, with GET.")
+            throw Refusal(.methodNotAllowed, "This path can only be read, with GET.")
         }
         switch request.path {
         case "/": return pageResponse
-        case "/election": return Response(.ok, .json, array(cluster.timeline.electionRecords))
+        case "/election":
+            try access.checkReading(request)
+            return Response(.ok, .json, array(cluster.timeline.electionRecords))
         default:
-            return lesson(at: request.path) ?? refusal(.notFound, "There is no such page.")
+            if let lesson = lesson(at: request.path) { return lesson }
+            throw Refusal(.notFound, "There is no such page.")
         }
     }
 
     // MARK: Actions
 
-    private func performAction(_ request: Request) -> Response {
-        guard request.method == .post else {
-            return refusal(.methodNotAllowed, "An action needs the method POST.")
-        }
-        guard request.origin == origin else {
-            return refusal(.forbidden, "Only the playground's own page at \(origin) may do this.")
-        }
-        // Digests are compared in constant time, so the duration reveals nothing about the token.
-        let given = SHA256.digest(of: Array((request.authorization ?? "").utf8))
-        guard given == SHA256.digest(of: Array("Bearer \(token)".utf8)) else {
-            return refusal(
-                .forbidden,
-                "The token is missing or wrong. Open the whole address that ./run-cluster.sh play "
-                    + "has printed, including the part after the #.")
-        }
-        let parts = request.path.split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 4,
-            let peer = cluster.peers.first(where: { "\($0.id.number)" == parts[2] })
-        else {
-            return refusal(
-                .notFound, "Use /peers/ID/ACTION, with an ID from 1 to \(cluster.peers.count).")
-        }
-        let fault = Fault(rawValue: String(parts[3]))
-        guard fault != nil || parts[3] == "restore" else {
-            let names = Fault.allCases.map(\.rawValue).joined(separator: ", ")
-            return refusal(.notFound, "The actions are \(names) and restore.")
-        }
-        return setFault(fault, of: peer)
+    private static func isAction(_ path: String) -> Bool {
+        path.hasPrefix("/peers/") || path.hasPrefix("/cluster/")
     }
 
-    private func setFault(_ fault: Fault?, of peer: PlaygroundPeer) -> Response {
-        let name = "Peer \(peer.id.number)"
+    private func performAction(_ request: Request) throws(Refusal) {
+        guard request.method == .post else {
+            throw Refusal(.methodNotAllowed, "An action needs the method POST.")
+        }
+        try access.checkAction(request)
+        let parts = request.path.dropFirst().split(separator: "/", omittingEmptySubsequences: false)
+        let operands = parts.dropFirst().map(String.init)
+        if parts[0] == "peers" { try changePeer(operands) } else { try startExperiment(operands) }
+    }
+
+    private func changePeer(_ operands: [String]) throws(Refusal) {
+        guard operands.count == 2,
+            let peer = cluster.peers.first(where: { "\($0.id)" == operands[0] })
+        else {
+            throw Refusal(
+                .notFound, "Use /peers/ID/ACTION, with an ID from 1 to \(cluster.peers.count).")
+        }
+        let fault = Fault(rawValue: operands[1])
+        guard fault != nil || operands[1] == "restore" else {
+            let names = Fault.allCases.map(\.rawValue).joined(separator: ", ")
+            throw Refusal(.notFound, "The actions are \(names) and restore.")
+        }
         if fault != nil, peer.fault != nil {
-            return refusal(.conflict, "\(name) already has a fault. Restore it first.")
+            throw Refusal(.conflict, "Peer \(peer.id) already has a fault. Restore it first.")
         }
         if fault == nil, peer.fault == nil {
-            return refusal(.conflict, "\(name) has no fault, so there is nothing to restore.")
+            throw Refusal(
+                .conflict, "Peer \(peer.id) has no fault, so there is nothing to restore.")
         }
         do {
             try cluster.setFault(fault, of: peer)
-            return Response(.noContent)
         } catch {
-            return refusal(.serviceUnavailable, "\(name) could not be changed: \(error)")
+            throw Refusal(.serviceUnavailable, "Peer \(peer.id) could not be changed: \(error)")
+        }
+    }
+
+    private func startExperiment(_ operands: [String]) throws(Refusal) {
+        guard operands.count == 1, let experiment = Experiment(rawValue: operands[0]) else {
+            let names = Experiment.allCases.map(\.rawValue).joined(separator: ", ")
+            throw Refusal(.notFound, "Use /cluster/ACTION, with one of the actions \(names).")
+        }
+        if let blocker = experiments.blocker(of: experiment) { throw Refusal(.conflict, blocker) }
+        do {
+            try experiments.start(experiment)
+        } catch {
+            throw Refusal(.serviceUnavailable, "The action has failed: \(error)")
         }
     }
 
@@ -167,6 +183,7 @@ final class PlaygroundWebsite {
     private var pageResponse: Response {
         let settings = JSONWriter.objectLine { json in
             json.writeObject("playground") { json in
+                json.write(runID, "run")
                 json.write(cluster.peers.map(\.id.number), "peers")
                 json.write(PlaygroundCluster.heartbeat, "heartbeatMilliseconds")
                 json.write(PlaygroundCluster.electionTimeout, "electionTimeoutMilliseconds")
@@ -190,10 +207,6 @@ final class PlaygroundWebsite {
         else { return nil }
         // Each lesson has a policy of its own in its HTML.
         return Response(.ok, .html, html, contentSecurityPolicy: "frame-ancestors 'none'")
-    }
-
-    private func refusal(_ status: Status, _ reason: String) -> Response {
-        Response(status, .text, reason + "\n")
     }
 
     private func array(_ records: [String]) -> String { "[" + records.joined(separator: ",") + "]" }

@@ -2,29 +2,22 @@ import Raft
 import RaftPOSIX
 import RaftWire
 
-/// The network between the playground's peers, which sees every datagram and can cut a peer off.
+/// The network between the playground's peers, which sees every datagram and can drop it.
 ///
 /// The relay has one socket for each peer, at that peer's address in the cluster file. The peers
 /// themselves listen on private ports. Suppose that peer 1 sends a heartbeat to peer 2. It arrives
 /// at the relay's socket for peer 2. The relay passes it on to peer 2's private port, from its
 /// socket for peer 1. To peer 2, the heartbeat therefore comes from peer 1's usual address.
 struct Relay {
-    /// A datagram that one peer has sent to another.
-    struct ObservedDatagram {
-        let sender: NodeID
-        let receiver: NodeID
-        let bytes: [UInt8]
-
-        /// The peer whose fault kept the datagram from arriving, or `nil` if it was delivered.
-        let blockedBy: NodeID?
-    }
-
     /// How many queries of clients the relay remembers, so that it can pass their replies back.
     private static let rememberedQueries = 256
 
     /// How many datagrams are read from one socket at a time, so that a flood cannot block the
     /// page.
     private static let datagramsPerRead = 256
+
+    /// The split vote that is being arranged, or was arranged last.
+    var tie: TieArrangement?
 
     private let peers: [PlaygroundPeer]
     private let codec: DatagramCodec
@@ -35,36 +28,53 @@ struct Relay {
         self.codec = codec
     }
 
-    /// Passes on the waiting datagrams, and returns those that went from one peer to another.
-    mutating func forwardWaitingDatagrams() throws(SystemError) -> [ObservedDatagram] {
-        var observed: [ObservedDatagram] = []
+    /// Passes on the waiting datagrams, and returns those between peers that it has delivered or
+    /// dropped.
+    mutating func forwardWaitingDatagrams() throws(SystemError) -> [PeerDatagram] {
+        var observed: [PeerDatagram] = []
         for receiver in peers {
             for datagram in try receiver.relaySocket.receiveWaiting(atMost: Self.datagramsPerRead) {
                 let sender = peers.first { $0.privateAddress == datagram.source }
                 if let sender, sender !== receiver {
-                    observed.append(forward(datagram.bytes, from: sender, to: receiver))
+                    observed += route(datagram.bytes, from: sender, to: receiver)
                 } else if receiver.fault != .cutOff, !receiver.isDown {
                     forwardClientTraffic(datagram, of: receiver)
                 }
             }
         }
+        observed += tie?.releaseDatagrams(at: .now) ?? []
+        for datagram in observed where datagram.loss == nil { deliver(datagram) }
         return observed
     }
 
-    private func forward(
+    /// Decides whether a datagram is lost, and returns nothing if it is held back.
+    private mutating func route(
         _ bytes: [UInt8], from sender: PlaygroundPeer, to receiver: PlaygroundPeer
-    ) -> ObservedDatagram {
-        let blockedBy: NodeID?
-        if sender.fault == .cutOff {
-            blockedBy = sender.id
-        } else if receiver.fault == .cutOff || receiver.isDown {
-            blockedBy = receiver.id
-        } else {
-            blockedBy = nil
-            _ = sender.relaySocket.send(bytes, to: receiver.privateAddress)
+    ) -> [PeerDatagram] {
+        var datagram = PeerDatagram(sender: sender.id, receiver: receiver.id, bytes: bytes)
+        if case .peer(_, _, let sequence, let message, _)? = try? codec.decode(bytes) {
+            datagram.sequence = sequence
+            datagram.message = message
         }
-        return ObservedDatagram(
-            sender: sender.id, receiver: receiver.id, bytes: bytes, blockedBy: blockedBy)
+        datagram.loss = loss(from: sender, to: receiver)
+        guard datagram.loss == nil else { return [datagram] }
+        return tie?.intercept(datagram) ?? [datagram]
+    }
+
+    private func loss(from sender: PlaygroundPeer, to receiver: PlaygroundPeer)
+        -> PeerDatagram.Loss?
+    {
+        if sender.fault == .cutOff { return .senderCutOff }
+        if receiver.fault == .cutOff { return .receiverCutOff }
+        if receiver.isDown { return .receiverDown }
+        return sender.isInMinority == receiver.isInMinority ? nil : .split
+    }
+
+    private func deliver(_ datagram: PeerDatagram) {
+        guard let sender = peers.first(where: { $0.id == datagram.sender }),
+            let receiver = peers.first(where: { $0.id == datagram.receiver })
+        else { return }
+        _ = sender.relaySocket.send(datagram.bytes, to: receiver.privateAddress)
     }
 
     /// Passes a query of a client such as `raftctl` to a peer, or the peer's reply to that client.

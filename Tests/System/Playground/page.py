@@ -9,68 +9,13 @@ Skipped, with a message, if there is no Chromium.
 import itertools
 import json
 import re
+import signal
 import sys
-import time
-from concurrent.futures import ThreadPoolExecutor
 
-from playground import TOP, Playground
+from playground import Playground
+from viewer import run_with_three_and_five_peers
 
-sys.path.insert(0, str(TOP / "Tests/System/Page"))
-
-from browser import Browser, find_browser  # noqa: E402, RUF100
-from cluster import check, wait  # noqa: E402, RUF100
-
-
-class Viewer:
-    """A person at the playground's page."""
-
-    def __init__(self, play, browser, size):
-        self.play, self.browser, self.peers = play, browser, range(1, size + 1)
-        browser.open(play.address)
-
-    def text(self, selector):
-        return self.browser.run(f"document.querySelector({json.dumps(selector)}).textContent")
-
-    def headline(self):
-        return self.text("[role=status]")
-
-    def reads(self, selector, pattern):
-        """Waits until the text of an element matches, and returns the match."""
-        return wait(lambda: re.search(pattern, self.text(selector)), f"{selector} says {pattern}", pause=0.05)
-
-    @staticmethod
-    def button(name):
-        return f"[...document.querySelectorAll('button')].find((one) => (one.ariaLabel ?? one.textContent) === {name!r})"
-
-    def click(self, name):
-        box = self.browser.run(f"{self.button(name)}.getBoundingClientRect().toJSON()")
-        check(box["width"] > 0, f"{name} is visible")
-        self.browser.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
-
-    def press(self, name):
-        """Reaches a button with the Tab key, and presses Enter."""
-        for _ in range(80):
-            if self.browser.run(f"document.activeElement === {self.button(name)}"):
-                self.browser.press("Enter")
-                return
-            self.browser.press("Tab")
-        raise AssertionError(f"the keyboard cannot reach {name}")
-
-    def agreed_leader(self, without=None):
-        """Waits until the page and all peers but one, as raftctl sees them, agree. Returns the leader and its term."""
-        def agreement():
-            state = self.play.state()
-            views = {(peer["leader"], peer["term"]) for peer in state.values()}
-            if set(state) != set(self.peers) - {without} or len(views) != 1:
-                return None
-            leader, term = views.pop()
-            return leader in state and self.headline() == f"Peer {leader} leads term {term}" and (leader, term)
-        return wait(agreement, f"the page and raftctl state agree, without peer {without}", 60, pause=0.2)
-
-    def screenshot(self, name):
-        if len(sys.argv) > 2:
-            time.sleep(1.5)
-            self.browser.picture(f"{sys.argv[2]}/{name}-{len(self.peers)}.png", whole=False)
+from cluster import check, wait  # isort: skip
 
 
 def everything_fits_on_a_projector(viewer):
@@ -78,6 +23,10 @@ def everything_fits_on_a_projector(viewer):
     size = viewer.browser.run("[document.documentElement.scrollWidth, document.documentElement.scrollHeight]")
     check(size == [1280, 720], f"the page measures {size}")
     check("swift run raftsim --stories lessons" in viewer.text("footer"), "the page says how to generate the lessons")
+
+
+def the_calm_page_says_that_timeouts_are_random(viewer):
+    viewer.reads("#passage", "election timer to a random time, so that")
 
 
 def each_follower_shows_its_timer_and_one_is_first(viewer):
@@ -138,7 +87,7 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
 
     viewer.press("Replay this election")
     viewer.reads("[role=status]", "^Replay: ")
-    steps = replay_steps(viewer)
+    steps = viewer.replay_steps()
     check(f"Peer {old}, the leader, has lost its power" in steps[0][0], steps[0])
     calls = [(call["rpc"], call["from"], call["to"], call.get("args") or call["reply"]) for _, call in steps if call]
     asked = {to for rpc, sender, to, body in calls
@@ -151,20 +100,6 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     viewer.screenshot("replay")
     viewer.press("Back to live")
     restore(viewer, viewer.click, old)
-
-
-def replay_steps(viewer):
-    """Steps through a replay from its start, and returns the sentence and the datagram of each step."""
-    viewer.browser.run("player.pause(); player.toStart()")
-    count = int(viewer.reads("#replay-position", r"^1 of (\d+)$")[1])
-    steps = []
-    for position in range(1, count + 1):
-        viewer.reads("#replay-position", f"^{position} of ")
-        steps.append((viewer.text("#passage"), json.loads(viewer.text("#datagram") or "null")))
-        viewer.browser.press("ArrowRight")
-    viewer.browser.press("End")
-    viewer.reads("[role=status]", "leads term")
-    return steps
 
 
 def after_kill_the_guard_skips_the_timeout(viewer):
@@ -217,10 +152,23 @@ def without_a_majority_the_page_says_why_the_term_does_not_climb(viewer):
     viewer.browser.wait(f"""player.recording.datagrams.some(({{ kind, says }}) => (
         kind === "preVote" && says.args.term === {term + 1}))""")
     viewer.screenshot("no-majority")
+    details_groups_the_repeated_pre_votes(viewer)
     check({(peer["term"], peer["isLeader"]) for peer in viewer.play.state().values()} == {(term, False)}, "raftctl agrees")
     for peer in broken:
         viewer.click(f"Restore peer {peer}")
     check(viewer.agreed_leader()[1] > term, "the restored cluster elects a leader")
+
+
+def details_groups_the_repeated_pre_votes(viewer):
+    viewer.click("Details")
+    viewer.browser.wait("player.recording.datagrams.some(({ copies }) => copies > 4)")
+    viewer.screenshot("details")
+    arrows = viewer.browser.run("""player.recording.datagrams.filter(({ kind }) => kind === "preVote")
+        .map(({ from, to, loss, at }) => [`${from} ${to} ${loss}`, at]).sort((one, other) => one[1] - other[1])""")
+    for route in {route for route, _ in arrows}:
+        times = [at for other, at in arrows if other == route]
+        check(all(later - earlier > 2e6 for earlier, later in itertools.pairwise(times)), f"{route} repeats: {times}")
+    viewer.click("Details")
 
 
 def old_records_are_forgotten(viewer):
@@ -258,41 +206,36 @@ def without_the_token_the_page_says_what_to_open(viewer):
     check(viewer.play.faults() == {}, "nothing has changed")
 
 
+def a_slow_playground_is_not_called_stopped(viewer):
+    viewer.play.process.send_signal(signal.SIGSTOP)
+    try:
+        viewer.reads("[role=status]", "^Waiting for the playground$")
+        check("stopped" not in viewer.text("#passage"), viewer.text("#passage"))
+    finally:
+        viewer.play.process.send_signal(signal.SIGCONT)
+    viewer.agreed_leader()
+
+
 def the_page_says_when_the_playground_has_stopped(viewer):
     viewer.play.process.terminate()
     viewer.reads("[role=status]", "^Not connected$")
+    viewer.reads("#passage", "has stopped")
 
 
-def run(size, is_dark):
-    with Playground(sys.argv[1], str(size)) as play, Browser(1280, 720) as browser:
-        browser.use_theme(is_dark)
-        viewer = Viewer(play, browser, size)
-        for test in (everything_fits_on_a_projector, each_follower_shows_its_timer_and_one_is_first,
-                     a_click_on_an_arrow_shows_its_json,
-                     a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed,
-                     after_kill_the_guard_skips_the_timeout, a_frozen_leader_is_replaced_and_then_follows,
-                     a_cut_off_leader_loses_its_lease_before_the_next_one_has_it,
-                     without_a_majority_the_page_says_why_the_term_does_not_climb,
-                     old_records_are_forgotten, a_page_that_opens_late_can_replay_the_election_and_knows_a_frozen_peer,
-                     without_the_token_the_page_says_what_to_open, the_page_says_when_the_playground_has_stopped):
-            try:
-                test(viewer)
-            except AssertionError:
-                print(f"{size} peers: {test.__name__}: {viewer.text('body > header')} {viewer.text('#story')} "
-                      f"{viewer.text('#peers')} {browser.complaints}")
-                raise
-            print(f"{size} peers: {test.__name__.replace('_', ' ')}", flush=True)
-
-
-def main():
-    if not find_browser():
-        print("skipped: there is no Chromium")
-        return
-    # Both runs mostly wait for election timeouts, so they run side by side.
-    with ThreadPoolExecutor() as pool:
-        for result in [pool.submit(run, 5, is_dark=False), pool.submit(run, 3, is_dark=True)]:
-            result.result()
+def the_open_page_shows_the_next_playground_on_its_port(viewer):
+    with Playground(sys.argv[1], "4", "--port", viewer.play.port):
+        viewer.browser.wait("document.querySelectorAll('.peer-row').length === 4")
+        viewer.reads("[role=status]", "leads term")
 
 
 if __name__ == "__main__":
-    main()
+    run_with_three_and_five_peers(
+        everything_fits_on_a_projector, the_calm_page_says_that_timeouts_are_random,
+        each_follower_shows_its_timer_and_one_is_first, a_click_on_an_arrow_shows_its_json,
+        a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed,
+        after_kill_the_guard_skips_the_timeout, a_frozen_leader_is_replaced_and_then_follows,
+        a_cut_off_leader_loses_its_lease_before_the_next_one_has_it,
+        without_a_majority_the_page_says_why_the_term_does_not_climb,
+        old_records_are_forgotten, a_page_that_opens_late_can_replay_the_election_and_knows_a_frozen_peer,
+        a_slow_playground_is_not_called_stopped, without_the_token_the_page_says_what_to_open,
+        the_page_says_when_the_playground_has_stopped, the_open_page_shows_the_next_playground_on_its_port)

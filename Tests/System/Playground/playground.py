@@ -1,10 +1,13 @@
 """A running playground, started with `run-cluster.sh play` in a directory that looks like a built clone."""
 
+import contextlib
 import http.client
 import json
 import os
 import re
+import shlex
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -17,9 +20,12 @@ from cluster import check  # noqa: E402, RUF100
 
 
 class Playground:
-    """Runs during a `with` block, with the programs in the directory `programs`."""
+    """Runs during a `with` block, with the programs in the directory `programs`.
 
-    def __init__(self, programs, *arguments):
+    The system chooses the port, unless the arguments name one or `default_port` is true.
+    """
+
+    def __init__(self, programs, *arguments, default_port=False):
         self.temporary = tempfile.TemporaryDirectory()
         self.clone = Path(self.temporary.name).resolve()
         for name in ("Sources", "tmp", ".build/release"):
@@ -28,7 +34,7 @@ class Playground:
         shutil.copy(TOP / "run-cluster.sh", self.clone)
         for program in ("raftd", "raftctl", "raftplay"):
             shutil.copy(Path(programs) / program, self.clone / ".build/release")
-        self.command = [self.clone / "run-cluster.sh", "play", *arguments]
+        self.command = [self.clone / "run-cluster.sh", "play", *([] if default_port else ["--port", "0"]), *arguments]
 
     def __enter__(self):
         # Under nohup, the playground would inherit an ignored SIGHUP.
@@ -43,11 +49,15 @@ class Playground:
         return self
 
     def read_address(self):
-        lines = [self.process.stdout.readline() for _ in range(4)]
+        lines = []
+        for line in self.process.stdout:
+            lines.append(line)
+            if line.startswith("Press Ctrl-C"):
+                break
         self.output = "".join(lines)
-        found = re.fullmatch(r"Open ((http://127\.0\.0\.1:(\d+))/#([0-9a-f]{32}))\n", lines[0])
+        found = re.match(r"Open ((http://([\d.]+):(\d+))/#([0-9a-f]{32}))\n", self.output)
         check(found, f"the first line has the address: {lines}")
-        self.address, self.origin, self.port, self.token = found.groups()
+        self.address, self.origin, self.host, self.port, self.token = found.groups()
         self.state_command = next(line.strip() for line in lines if re.search(r"raftctl --config \S+ state$", line))
 
     def __exit__(self, *_):
@@ -57,7 +67,7 @@ class Playground:
         self.temporary.cleanup()
 
     def connect(self):
-        return http.client.HTTPConnection("127.0.0.1", int(self.port), timeout=30)
+        return http.client.HTTPConnection(self.host, int(self.port), timeout=30)
 
     def request(self, method, path, **headers):
         """Returns the status and the text of a response."""
@@ -70,14 +80,17 @@ class Playground:
             connection.close()
 
     def act(self, peer, action):
-        """Sends an action as the page does."""
-        return self.request("POST", f"/peers/{peer}/{action}", Origin=self.origin, Authorization=f"Bearer {self.token}")
+        """Sends an action for one peer as the page does."""
+        return self.post(f"/peers/{peer}/{action}")
+
+    def post(self, path):
+        return self.request("POST", path, Origin=self.origin, Authorization=f"Bearer {self.token}")
 
     def recent_records(self):
         """The records that a page gets when it opens."""
         connection = self.connect()
         try:
-            connection.request("GET", "/events")
+            connection.request("GET", "/events", headers={"Authorization": f"Bearer {self.token}"})
             line = next(line for line in connection.getresponse() if line.startswith(b"data: "))
             return json.loads(line.removeprefix(b"data: "))
         finally:
@@ -92,6 +105,25 @@ class Playground:
         """What the printed `raftctl state` command says about each peer that it can reach."""
         done = subprocess.run(f"{self.state_command} --json", shell=True, stdout=subprocess.PIPE, check=False)
         return {peer["id"]: peer for peer in json.loads(done.stdout) if peer["reachable"]}
+
+    def own_states(self):
+        """The reply to GetState of each peer that runs. The queries bypass the playground, so a cut-off peer answers."""
+        states = {}
+        query = '{"v":1,"cluster":"playground","seq":1,"rpc":"GetState","args":{"lease":false}}'.ljust(1200).encode()
+        for command, state in self.processes().values():
+            found = re.search(r" --id (\d) .* --listen 127\.0\.0\.1:(\d+) ", command)
+            if found and state != "T":
+                with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client, contextlib.suppress(OSError):
+                    client.settimeout(2)
+                    client.connect(("127.0.0.1", int(found[2])))
+                    client.send(query)
+                    states[int(found[1])] = json.loads(client.recv(1200))["reply"]
+        return states
+
+    def raftctl(self, *arguments):
+        """What the playground's raftctl prints."""
+        command = [*shlex.split(self.state_command)[:-1], *arguments]
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
     def processes(self):
         """The command line and the state letter of each living peer and guard, by process id."""

@@ -138,11 +138,16 @@ class Drawing extends Lanes {
     return [x + 10 * this.unit * Math.abs(datagram.to - datagram.from), y + down * 0.3 * this.laneHeight];
   }
 
+  /** Returns the words for an arrow. */
+  labelOf(datagram) {
+    const { commands } = this.recording;
+    return commands && datagram.kind === "append"
+      ? datagram.says.args.entries.map(({ index }) => commands[index - 1]).join(", ") : replyLabel(datagram);
+  }
+
   /** Puts words beside an arrow where there is room. */
   labelDatagram(datagram, start, end, colour) {
-    const { commands } = this.recording;
-    const words = commands && datagram.kind === "append"
-      ? datagram.says.args.entries.map(({ index }) => commands[index - 1]).join(", ") : replyLabel(datagram);
+    const words = this.labelOf(datagram);
     const gap = 5 * this.unit;
     const shares = datagram.arrives === undefined ? [0.5] : datagram.says.reply ? [0.74, 0.6, 0.45] : [0.3, 0.45, 0.6];
     for (const side of [gap, -gap - this.textWidth(words, 11, "600")]) {

@@ -19,47 +19,87 @@ function termOf({ says }) { return (says.args ?? says.reply).term; }
 /** Returns the records with each datagram parsed, and each reply linked to its `request` if that is among them. */
 function parseDatagrams(records, peers) {
   const requests = new Map();
+  const knownEntries = new Map();
+  const lastEntries = new Map();
+  const newWrites = new Set();
   return records.map((record) => {
+    for (const entry of record.log?.entries ?? []) knownEntries.set(`${entry.index} ${entry.term}`, entry);
+    if (record.log) lastEntries.set(record.peer ?? record.from, record.log.entries.at(-1));
     if (record.datagram === undefined) return record;
     const says = JSON.parse(record.datagram);
     const datagram = {
       at: record.at, text: record.datagram, says, kind: kindOf(says), isDatagram: true,
       from: peers.indexOf(record.from), to: peers.indexOf(record.to),
-      blockedBy: record.blockedBy === null ? undefined : peers.indexOf(record.blockedBy),
+      loss: record.loss, wasHeld: record.wasHeld, log: record.log,
+      entries: (says.args?.entries ?? []).map(({ index, term }) => (
+        knownEntries.get(`${index} ${term}`) ?? { index, term })),
     };
     if (says.reply) datagram.request = requests.get(`${says.seq} ${record.to} ${record.from}`);
     else requests.set(`${says.seq} ${record.from} ${record.to}`, datagram);
+    // The first datagram with a new entry is the one that reveals a change of the leader's log.
+    if (record.log && datagram.entries.at(-1)?.write) newWrites.add(says.seq);
+    datagram.isNewWrite = newWrites.has(says.seq);
+    datagram.oldLog = oldLogOf(datagram, lastEntries.get(record.from));
     return datagram;
   });
 }
 
-/** Sets `isShown` on the datagrams that get an arrow when the viewer has not asked for details. */
-function markMainDatagrams(items, { peers, majority }) {
-  const faults = peers.map(() => null);
-  const lastShown = new Map();
-  for (const item of items) {
-    if (!item.isDatagram) {
-      faults[peers.indexOf(item.peer)] = item.fault ?? (item.report ? null : "silent");
-      continue;
+/** Returns the last entries of the `candidate` and the `voter` if a datagram refuses a candidate with an older log. */
+function oldLogOf({ kind, request, says: { reply } }, voter) {
+  if (!voter || request?.says.rpc !== "RequestVote" || reply.voteGranted) return undefined;
+  const { term, lastLogIndex, lastLogTerm } = request.says.args;
+  const isTermRefused = kind === "preVoteReply" ? term <= reply.term : term < reply.term;
+  const isOlder = lastLogTerm < voter.term || (lastLogTerm === voter.term && lastLogIndex < voter.index);
+  return isOlder && !isTermRefused ? { candidate: { index: lastLogIndex, term: lastLogTerm }, voter } : undefined;
+}
+
+/** Sets `isShown` on the datagrams that get an arrow. Details has all of them, but only one of each run of repeats. */
+function markShownDatagrams(items, recording, showsDetails) {
+  const candidates = showsDetails ? items.filter(({ isDatagram }) => isDatagram) : mainDatagrams(items, recording);
+  const shown = new Map();
+  for (const datagram of candidates) {
+    const key = repetitionKey(datagram, showsDetails);
+    const first = shown.get(key);
+    if (datagram.at - first?.at < REPEAT_TIME[datagram.says.rpc === "AppendEntries" ? "heartbeat" : "other"]) {
+      if (showsDetails) first.copies += 1;
+    } else {
+      Object.assign(datagram, { isShown: true, copies: 1 });
+      shown.set(key, datagram);
     }
-    // Pre-votes are shown only if their sender cannot reach a majority. They then explain why its term does not climb.
-    const isMajorityLost = faults.filter((fault) => !fault).length < majority;
-    const isMain = MAIN_KINDS.has(item.kind)
-      || (item.kind === "preVote" && (isMajorityLost || faults[item.from] === "cut-off"))
-      || (item.kind === "preVoteReply" && Boolean(item.request));
-    item.isShown = isMain && (!item.request || item.request.isShown) && !isRepetition(item, lastShown);
   }
 }
 
-/** Returns whether an equal datagram was shown a moment ago, and remembers this one otherwise. */
-function isRepetition({ at, from, to, kind, says, blockedBy }, lastShown) {
+/** Returns what two datagrams have in common if one repeats the other. */
+function repetitionKey({ from, to, kind, says, loss, entries, request, oldLog }, showsDetails) {
   const { term, voteGranted, success } = says.args ?? says.reply;
   // The guard sends its order to one follower after the other, and only the first that arrives matters.
-  const receiver = kind === "transfer" ? "any" : to;
-  const key = [from, receiver, kind, term, voteGranted, success, blockedBy].join(" ");
-  if (at - lastShown.get(key) < REPEAT_TIME[says.rpc === "AppendEntries" ? "heartbeat" : "other"]) return true;
-  lastShown.set(key, at);
-  return false;
+  const receiver = kind === "transfer" && !showsDetails ? "any" : to;
+  const write = (request?.entries ?? entries).at(-1)?.write;
+  return [from, receiver, kind, term, voteGranted, success, loss, write, Boolean(oldLog)].join(" ");
+}
+
+/** Returns the datagrams that matter to a viewer who has not asked for details. */
+function mainDatagrams(items, { peers, heartbeat }) {
+  const states = peers.map(() => ({}));
+  const main = new Set();
+  for (const item of items) {
+    const { at, from, kind, request, oldLog, says } = item;
+    if (item.experiments) {
+      states.forEach((state, peer) => { state.isInMinority = isInMinority(item.experiments, peers[peer]); });
+    } else if (!item.isDatagram) {
+      states[peers.indexOf(item.peer)].fault = item.fault ?? (item.report ? null : "silent");
+    } else if (MAIN_KINDS.has(kind)) {
+      main.add(item);
+      if (kind === "heartbeatReply") states[from].heardAt = at;
+    } else if (kind === "preVote" ? !reachesMajority(states, from) : main.has(request) && kind === "preVoteReply") {
+      // These pre-votes explain why the term of their sender does not climb.
+      main.add(item);
+    } else if (oldLog && !says.reply.isLeader && !(at - states[from].heardAt < 1.5 * heartbeat)) {
+      // While a leader is heard, every candidate is refused, whatever its log.
+      main.add(request).add(item);
+    }
+  }
+  return items.filter((item) => main.has(item));
 }
 
 /** Returns the times at which arrows start, each with the width of its arrows.
@@ -79,8 +119,9 @@ function placeArrows(items, { isReplay, latency }) {
       continue;
     }
     broadcasts.set(key, datagram.at);
-    // Live, votes get more room than heartbeats, because they have labels to read.
-    const needsRoom = !isReplay && ["vote", "voteReply", "transfer"].includes(datagram.kind);
+    // Live, votes and writes get more room than heartbeats, because they have labels to read.
+    const needsRoom = !isReplay && (["vote", "voteReply", "transfer"].includes(datagram.kind)
+      || datagram.isNewWrite || Boolean(datagram.oldLog));
     departures.push({ at: datagram.at, width: latency * (needsRoom ? 3 : 1) });
   }
   return departures;

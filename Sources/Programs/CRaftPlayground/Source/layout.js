@@ -6,14 +6,24 @@ const PLAYGROUND_LEGEND = {
   lease: "holds the lease", timer: "its election timer runs down",
   stand: "starts an election", yes: "grants its vote", lead: "wins an election", fall: "steps down",
   crash: "is killed or powered off", pause: "is frozen from here on", cut: "is cut off", start: "is restored",
-  heartbeat: "a heartbeat", vote: "a RequestVote", reply: "a reply, which has an open head", preVote: "a pre-vote",
-  transfer: "a TimeoutNow", lost: "the datagram is lost", ballots: "a candidate’s votes: yes, no, and none yet",
+  heartbeat: "a heartbeat, or entries", vote: "a RequestVote", reply: "a reply, which has an open head",
+  preVote: "a pre-vote", transfer: "a TimeoutNow", lost: "the datagram is lost",
+  ballots: "a candidate’s votes: yes, no, and none yet",
 };
 
 const PLAYGROUND_KEYS = {
   "Tab, Enter": "reach and press any button",
   "← →": "select the previous or the next message, and show its JSON",
   "Space": "pause or continue, unless a button has the focus",
+};
+
+const PLAYGROUND_NOTES = {
+  "The logs.": "Each box is an entry, with its index above it and its term inside. A solid box with a ✓ is committed, "
+    + "as far as that peer knows. A follower learns of a commit from the next heartbeat.",
+  "Random timeouts.": "Each follower draws a new timeout between 3.3 and 5 s at every heartbeat. If all timeouts were "
+    + "equal, the followers would become candidates together and split the vote, again and again. Unlike in the "
+    + "paper, followers that know that the leader is gone do not wait for these timers. They take turns in a fixed "
+    + "order, about 10 ms apart (election slots). After a tie, a candidate waits for a shorter random time.",
 };
 
 /** Creates an element, and makes it known under its id like those of the HTML file. */
@@ -54,7 +64,7 @@ function buildHeader(playground) {
     addToPage("button", "back-to-live", { type: "button", class: "primary", onclick: backToLive }, "Back to live"),
     addToPage("button", "replay", { type: "button", onclick: () => playground.replay() }, "Replay this election"),
     addToPage("button", "show-details", {
-      "type": "button", "title": "Also show pre-votes, probes and repeated messages", "aria-pressed": "false",
+      "type": "button", "title": "Also show pre-votes and probes, and count repeated messages", "aria-pressed": "false",
       "onclick": toggleDetails,
     }, "Details"));
 }
@@ -80,8 +90,8 @@ function buildFooter({ hasLessons }) {
     ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
-    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow. Timers and leases are "
-      + "reported by the peers every 50 ms."),
+    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow, and a write is "
+      + "shown in slow motion."),
     element("span", {}, ...lessons));
 }
 
@@ -89,9 +99,11 @@ function buildHelp() {
   LEGEND.splice(0, LEGEND.length, ...Object.entries(PLAYGROUND_LEGEND));
   const keys = Object.entries(PLAYGROUND_KEYS).flatMap(([key, effect]) => (
     [element("dt", {}, element("kbd", {}, key)), element("dd", {}, effect)]));
-  const faults = Object.values(FAULT_WORDS).flatMap(({ button, help }) => (
+  const buttons = Object.values({ ...FAULT_WORDS, ...EXPERIMENT_WORDS }).flatMap(({ button, help }) => (
     [element("dt", {}, element("b", {}, button)), element("dd", {}, help)]));
-  page.help.querySelector(".keys").replaceChildren(...faults, ...keys);
+  page.help.querySelector(".keys").replaceChildren(...buttons, ...keys);
+  page.letters.closest("p").before(...Object.entries(PLAYGROUND_NOTES).map(([subject, text]) => (
+    element("p", { class: "note" }, element("b", {}, subject), " ", text))));
   // The letter keys of a lesson zoom and fold, which the playground does not offer.
   page.letters.checked = false;
   page.letters.closest("p").hidden = true;

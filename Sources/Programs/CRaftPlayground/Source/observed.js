@@ -18,6 +18,10 @@ const FAULT_CAUSES = {
 // The lessons cut single links, and have no words for cutting off a whole peer.
 WORLD_WORDS.cutOff = { mark: "cut", text: "is cut off" };
 WORLD_WORDS.reconnected = { mark: "start", text: "is connected again" };
+WORLD_WORDS.separated = { mark: "cut", text: "is in the minority of a split network" };
+WORLD_WORDS.rejoined = { mark: "start", text: "can reach the majority again" };
+
+const EMPTY_LOG = { commit: 0, entries: [] };
 
 class ObservedRecording extends Recording {
   /** In a replay, each datagram has its own place on the time axis. Live, the copies of a broadcast share one. */
@@ -35,8 +39,14 @@ class ObservedRecording extends Recording {
     this.departures = [];
     /** The moments at which the cluster gained or lost its leader. */
     this.leaderChanges = [];
-    /** For each term, why its election was held, as a TimeoutNow or the winner's heartbeats say. */
+    /** For each term with a leader, why its election was held, as the leader's heartbeats say. */
     this.causes = new Map();
+    /** The TimeoutNow datagrams that have arrived. */
+    this.transfers = [];
+    /** For each peer, the records with its log. */
+    this.logRecords = [];
+    /** The records with the state of the experiments (see Experiments.swift). */
+    this.experimentRecords = [];
   }
 
   get isGrowing() { return !this.isReplay; }
@@ -54,14 +64,18 @@ class ObservedRecording extends Recording {
     this.lives = this.peers.map(() => []);
     this.leaderChanges = [];
     this.causes.clear();
+    this.transfers = [];
+    this.logRecords = this.peers.map(() => []);
+    this.experimentRecords = [];
     const items = parseDatagrams(records, this.peers);
-    if (showsDetails) items.filter(({ isDatagram }) => isDatagram).forEach((datagram) => { datagram.isShown = true; });
-    else markMainDatagrams(items, this);
+    markShownDatagrams(items, this, showsDetails);
     this.departures = placeArrows(items, this);
     items.sort((one, other) => one.at - other.at);
     this.attachResetTimers(items);
     for (const item of items) {
+      if (item.log) this.logRecords[item.isDatagram ? item.from : this.peers.indexOf(item.peer)].push(item);
       if (item.isDatagram) this.observeDatagram(item);
+      else if (item.experiments) this.observeExperiments(item);
       else this.observePeer(item);
     }
     this.timers = this.lives.map((life) => life.map(({ at, after }) => ({ at, timer: after.timer })));
@@ -72,7 +86,7 @@ class ObservedRecording extends Recording {
   attachResetTimers(items) {
     const nextReports = new Map();
     for (const item of [...items].reverse()) {
-      if (!item.isDatagram) nextReports.set(this.peers.indexOf(item.peer), item);
+      if (item.peer) nextReports.set(this.peers.indexOf(item.peer), item);
       const next = nextReports.get(item.from);
       if (item.kind === "heartbeatReply" && next?.report?.timer && next.at - item.at < REPORT_DELAY) {
         item.resetTimer = next.at + next.report.timer * 1000;
@@ -81,7 +95,7 @@ class ObservedRecording extends Recording {
   }
 
   observeDatagram(datagram) {
-    const { at, from, to, kind, blockedBy, says: { args, reply } } = datagram;
+    const { at, from, to, kind, loss, says: { args, reply } } = datagram;
     const sender = this.latestState(from);
     if (kind === "vote" && args.term > sender.term) {
       this.update(from, at, { role: "candidate", term: args.term, vote: args.candidateId, leader: null, timer: null });
@@ -93,17 +107,24 @@ class ObservedRecording extends Recording {
       this.causes.set(args.term, args.cause);
     } else if (kind === "heartbeatReply" && reply.success && reply.term >= sender.term) {
       const timer = datagram.resetTimer ?? sender.timer;
-      this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to], timer });
+      this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to], timer, heardAt: at });
     }
     if (datagram.isShown) {
-      const arrives = blockedBy === undefined ? at + FLIGHT_TIME : undefined;
+      const arrives = loss ? undefined : at + FLIGHT_TIME;
       this.datagrams.push({ ...datagram, index: this.datagrams.length, arrives });
     }
-    if (blockedBy !== undefined) return;
+    if (loss) return;
     if (kind === "voteReply") this.countVote(datagram);
-    if (kind === "transfer" && !this.causes.has(args.term + 1)) {
-      this.causes.set(args.term + 1, args.leaderDead ? "refused" : "handover");
-    }
+    if (kind === "transfer") this.transfers.push(datagram);
+  }
+
+  observeExperiments(record) {
+    this.experimentRecords.push(record);
+    this.peers.forEach((id, peer) => {
+      const state = { isInMinority: isInMinority(record.experiments, id) };
+      if (state.isInMinority === Boolean(this.latestState(peer).isInMinority)) return;
+      this.append({ peer, at: record.at, because: state.isInMinority ? "separated" : "rejoined", state });
+    });
   }
 
   /** Adds a reply to the tally of the candidate that receives it. */
@@ -154,17 +175,36 @@ class ObservedRecording extends Recording {
     // The first records have not shown every peer yet, so the leader may still be among the others.
     if (this.lives.some((life) => !life.length)) return;
     const leader = this.latestStates[actingLeaderOf(this.latestStates)];
-    const hasLeader = Boolean(leader && !leader.fault);
+    const hasLeader = Boolean(leader && !isSeparated(leader));
     if (hasLeader === this.leaderChanges.at(-1)?.hasLeader) return;
-    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: leader?.fault === "cut-off" });
+    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: Boolean(leader) });
   }
 
   latestState(peer) { return this.lives[peer].at(-1)?.after ?? this.firstStates[peer]; }
 
   get latestStates() { return this.peers.map((_, peer) => this.latestState(peer)); }
 
+  get experiments() { return this.experimentRecords.at(-1)?.experiments ?? { blockers: {} }; }
+
+  /** Returns when a part of the experiments last changed, or -Infinity if that was before the first record. */
+  lastChange(partOf) {
+    const parts = this.experimentRecords.map(({ experiments }) => partOf(experiments));
+    const index = parts.findLastIndex((part) => part !== parts.at(-1));
+    return index < 0 ? -Infinity : this.experimentRecords[index + 1].at;
+  }
+
+  /** Returns the logs of all peers at a time. */
+  logsAt(time) {
+    return this.logRecords.map((records) => (records.findLast(({ at }) => at <= time) ?? records[0])?.log ?? EMPTY_LOG);
+  }
+
   /** The events with a transition of this kind, such as "leadershipWon". */
   transitions(kind) { return this.events.filter((event) => event.says[0]?.kind === kind); }
+
+  /** Returns the event in which a peer became a candidate in a term, or `undefined` if there is none. */
+  candidacy(peer, term) {
+    return this.transitions("electionStarted").find((event) => event.peer === peer && event.after.term === term);
+  }
 
   /** The events in which a leader's lease has run out while it was still running. */
   get expiredLeases() {
@@ -193,6 +233,21 @@ class ObservedRecording extends Recording {
 /** Returns whether a peer has no fault and answers. */
 function isHealthy({ fault, process }) { return !fault && process !== "away"; }
 
+/** Returns whether a peer is cut off, or in the minority of a split network. */
+function isSeparated({ fault, isInMinority }) { return fault === "cut-off" || Boolean(isInMinority); }
+
+function isInMinority({ split }, id) { return Boolean(split && !split.isHealed && split.minority.includes(id)); }
+
+/** Returns the states of the peers that a peer can reach, including its own. */
+function reachableFrom(states, peer) {
+  const isOnSameSide = (other) => Boolean(other.isInMinority) === Boolean(states[peer].isInMinority);
+  return isHealthy(states[peer]) ? states.filter((other) => isHealthy(other) && isOnSameSide(other)) : [];
+}
+
+function reachesMajority(states, peer) { return reachableFrom(states, peer).length > states.length / 2; }
+
+function highestTerm(states) { return Math.max(...states.map(({ term }) => term)); }
+
 /** Returns what is still true of a silent peer, given its last report. */
 function rememberedState({ role, term, vote }) {
   return { role, term, vote, ledTerm: role === "leader" ? term : undefined };
@@ -219,9 +274,10 @@ const TRANSITION_WORDS = {
 
 /** Returns the index of the peer that acts as the leader, or -1 if there is none.
 
-    A frozen leader does not act. A cut-off leader does until its lease ends, or until a later term has a leader. */
+    A frozen leader does not act. One that is separated from the others does until its lease ends, or until a later
+    term has a leader. */
 function actingLeaderOf(states) {
-  const leaderTerm = Math.max(...states.map(({ role, term }) => (role === "leader" ? term : 0)));
-  return states.findIndex(({ process, role, term, fault, lease }) => (
-    process === "running" && role === "leader" && term === leaderTerm && (!fault || lease)));
+  const leaderTerm = Math.max(...states.map(({ role, term, ledTerm }) => (role === "leader" ? term : ledTerm ?? 0)));
+  return states.findIndex((state) => (state.process === "running" && state.role === "leader"
+    && state.term === leaderTerm && (!isSeparated(state) || state.lease)));
 }

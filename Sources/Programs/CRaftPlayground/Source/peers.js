@@ -1,4 +1,4 @@
-/* The panel beside the lanes, which has a row for each peer: its role, its timer or lease, and its buttons. */
+/* The panel beside the lanes, which has a row for each peer: its role, its timer or lease, buttons and log. */
 
 /** For each fault, the text on its button, what the peer is then, and what the button does. */
 const FAULT_WORDS = {
@@ -9,7 +9,7 @@ const FAULT_WORDS = {
 };
 
 class PeerRow {
-  /** `perform` is called with the peer's id and the name of an action. */
+  /** `perform` is called with the path of an action. */
   constructor(id, { peers, timeout }, perform) {
     this.size = peers.length;
     this.longestTimeout = timeout[1];
@@ -20,18 +20,22 @@ class PeerRow {
     const actions = { ...FAULT_WORDS, restore: { button: "Restore", help: "Undo the fault." } };
     this.buttons = Object.entries(actions).map(([action, { button, help }]) => element("button", {
       "type": "button", "aria-label": `${button} peer ${id}`, "title": help, "data-action": action,
-      "onclick": () => perform(id, action),
+      "onclick": () => perform(`peers/${id}/${action}`),
     }, button));
-    this.element = element("div", { "class": "peer-row", "role": "group", "aria-label": `Peer ${id}` },
-      element("div", {}, element("b", {}, `Peer ${id}`), " ", this.role), this.gauge,
-      element("div", { class: "actions" }, ...this.buttons));
+    this.log = new LogRow(id);
+    this.element = element("div", { class: "peer-row" },
+      element("div", { "class": "peer-state", "role": "group", "aria-label": `Peer ${id}` },
+        element("div", {}, element("b", {}, `Peer ${id}`), " ", this.role), this.gauge,
+        element("div", { class: "actions" }, ...this.buttons)),
+      this.log.element);
   }
 
   /** Shows the peer's state at a time. `isFirst` says whether its timer will run out before all others. */
   showState(state, time, isFirst) {
-    const { fault, process, role, term, lease, timer, votes } = state;
+    const { fault, process, role, term, lease, timer, votes, isInMinority } = state;
     const isRunning = process === "running";
-    const condition = FAULT_WORDS[fault]?.state ?? (process === "away" ? "does not answer" : "");
+    const condition = FAULT_WORDS[fault]?.state
+      ?? (process === "away" ? "does not answer" : isInMinority && "minority");
     const words = [condition, isRunning && `${role} in term ${term}`];
     setWords(this.role, words.filter(Boolean).join(", "));
     this.element.dataset.look = condition ? "fault" : role;
@@ -68,15 +72,24 @@ class PeerRow {
 class PeerPanel {
   constructor(recording, perform) {
     this.rows = recording.peers.map((id) => new PeerRow(id, recording, perform));
-    this.element = element("div", { id: "peers" }, ...this.rows.map((row) => row.element));
+    this.experiments = new ExperimentButtons(perform);
+    this.element = element("div", { id: "peers" }, this.experiments.element, ...this.rows.map((row) => row.element));
   }
 
   /** Shows the states of the peers at a time, which may be in the past. */
   showStates(states, time) {
-    // A peer with a fault cannot be elected, so it is not in the race.
-    const deadlines = states.map(({ fault, timer }) => (fault || timer === null ? Infinity : timer));
+    // A peer with a fault or in a minority cannot be elected, so it is not in the race.
+    const deadlines = states.map(({ fault, isInMinority, timer }) => (
+      fault || isInMinority || timer === null ? Infinity : timer));
     const first = deadlines.indexOf(Math.min(...deadlines));
-    states.forEach((state, peer) => this.rows[peer].showState(state, time, peer === first && !state.fault));
+    const isFirst = (peer) => peer === first && deadlines[peer] < Infinity;
+    states.forEach((state, peer) => this.rows[peer].showState(state, time, isFirst(peer)));
+  }
+
+  /** Shows the peers' logs. `replaced` is a write whose entry was replaced on some peers, or `undefined`. */
+  showLogs(logs, replaced) {
+    const lastIndex = Math.max(...logs.map(({ entries }) => entries.at(-1)?.index ?? 0));
+    logs.forEach((log, peer) => this.rows[peer].log.show(log, lastIndex, replaced));
   }
 
   /** Adjusts the buttons, which always act on the present. */

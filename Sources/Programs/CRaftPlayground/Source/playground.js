@@ -3,8 +3,8 @@
    The page has three modes. Live, the picture follows the present. A click on the picture pauses it, so that the
    viewer can read a datagram. A replay shows the latest election from a recording of its own. */
 
-/** How much of the time axis the live view shows, in drawn microseconds. That is about ten real seconds. */
-const LIVE_WIDTH = 14e6;
+/** How much of the time axis the live view shows, in drawn microseconds. That is about eight real seconds. */
+const LIVE_WIDTH = 11e6;
 
 /** How far back the page keeps the server's records, and the most that it keeps. */
 const KEPT_TIME = 20e6;
@@ -12,11 +12,6 @@ const KEPT_RECORDS = 3000;
 
 /** The time between two frames, in milliseconds. */
 const FRAME_INTERVAL = 33;
-
-/** How long the server may be silent before the page says so, in milliseconds. It sends something twice a second. */
-const SERVER_TIMEOUT = 3000;
-
-const STOPPED_TEXT = "The playground has stopped. Run ./run-cluster.sh play again, and open the new address.";
 
 /** The lessons' player, with the playground's panels in place of those below a lesson. */
 class PlaygroundPlayer extends Player {
@@ -46,7 +41,8 @@ class PlaygroundPlayer extends Player {
     const { scale } = this;
     const remaining = scale.end - scale.drawn(this.cursor.time);
     const step = Math.max(passed * 2500, remaining * passed / 300);
-    const drawn = prefersReducedMotion() ? scale.end : scale.end - Math.max(0, remaining - step);
+    const present = prefersReducedMotion() ? scale.end : scale.end - Math.max(0, remaining - step);
+    const drawn = Math.min(present, this.playground.slowMotion.limit(scale));
     this.drawing.view = { from: drawn - LIVE_WIDTH * 0.93, to: drawn + LIVE_WIDTH * 0.07 };
     this.moveTo(scale.time(drawn));
     this.recording.horizon = this.cursor.time;
@@ -107,54 +103,41 @@ class Playground {
     this.settings = settings;
     this.records = [];
     this.live = new ObservedRecording(settings, { isReplay: false });
-    this.panel = new PeerPanel(this.live, (id, action) => this.perform(id, action));
-    /** The previous action, which the next one waits for, so that the server sees them in the order of the clicks. */
-    this.lastAction = Promise.resolve();
+    this.panel = new PeerPanel(this.live, (path) => this.perform(path));
+    this.slowMotion = new SlowMotion(this.live);
     this.player = new PlaygroundPlayer(this);
     buildPlaygroundPage(this);
-    this.listenWhileVisible();
-    document.addEventListener("visibilitychange", () => this.listenWhileVisible());
+    this.connection = new Connection(settings.run, (records, isNewStream) => this.receive(records, isNewStream));
     this.tickedAt = performance.now();
     setInterval(() => this.tick(), FRAME_INTERVAL);
   }
 
   get showsDetails() { return page["show-details"].ariaPressed === "true"; }
 
-  get isConnected() { return performance.now() - this.heardAt < SERVER_TIMEOUT; }
-
   // The present -------------------------------------------------------------------------------------------------------
 
-  /** A browser allows only six connections to a server, so a hidden tab must not keep one from the buttons. */
-  listenWhileVisible() {
-    this.stream?.close();
-    if (document.hidden) return;
-    this.heardAt = performance.now();
-    this.stream = new EventSource("events");
-    this.stream.addEventListener("open", () => { this.isNewStream = true; });
-    this.stream.addEventListener("records", ({ data }) => this.receive(JSON.parse(data)));
-  }
-
-  receive(records) {
-    if (!records.length) return;
-    this.heardAt = performance.now();
+  receive(records, isNewStream) {
     // A new stream begins with all recent records, which replace the old ones.
-    const all = this.isNewStream ? records : [...this.records, ...records];
-    this.isNewStream = false;
+    const all = isNewStream ? records : [...this.records, ...records];
     this.records = all.filter(({ at }) => at > all.at(-1).at - KEPT_TIME).slice(-KEPT_RECORDS);
     this.hasNewRecords = true;
   }
 
   tick() {
-    const { player, live } = this;
+    const { player, live, connection } = this;
     const now = performance.now();
     const passed = now - this.tickedAt;
     this.tickedAt = now;
-    if (!this.records.length || document.hidden) return;
+    if (document.hidden) return;
+    if (!this.records.length) {
+      this.showExplanation({ text: connection.problem?.text ?? "" });
+      return;
+    }
     if (!player.recording) this.showLive();
     if (player.story) player.story.advance(passed);
-    if (player.isFollowing && this.isConnected) {
+    if (player.isFollowing && !connection.problem) {
       if (this.hasNewRecords) this.loadLive();
-      live.end = Math.max(live.end, this.records.at(-1).at + (now - this.heardAt) * 1000);
+      live.end = Math.max(live.end, this.records.at(-1).at + (now - connection.heardAt) * 1000);
       player.scale.cut();
       player.drawing.refresh();
       player.catchUp(passed);
@@ -166,6 +149,7 @@ class Playground {
   loadLive() {
     this.hasNewRecords = false;
     this.live.load(this.records, this.showsDetails);
+    this.slowMotion.update();
   }
 
   showLive() {
@@ -179,33 +163,25 @@ class Playground {
 
   // What the viewer does ----------------------------------------------------------------------------------------------
 
-  perform(id, action) {
+  async perform(path) {
     this.showLive();
-    const headers = { Authorization: `Bearer ${location.hash.slice(1)}` };
-    this.lastAction = this.lastAction.then(() => this.request(`peers/${id}/${action}`, { method: "POST", headers }));
-  }
-
-  /** Sends a request, and returns its response. If it fails, shows the reason and returns `undefined`. */
-  async request(path, options) {
+    this.slowMotion.stop();
     this.problem = undefined;
-    try {
-      const response = await fetch(path, options);
-      if (response.ok) return response;
-      // A conflict only means that a dimmed button was pressed.
-      if (response.status !== 409) this.showProblem(await response.text());
-    } catch {
-      this.showProblem(STOPPED_TEXT);
-    }
-    return undefined;
+    const { problem } = await this.connection.request("POST", path);
+    if (problem) this.showProblem(problem);
   }
 
   /** Shows a problem in place of the explanation for some milliseconds. */
   showProblem(text, duration = 5000) { this.problem = { text, until: performance.now() + duration }; }
 
   async replay() {
-    const response = await this.request("election");
-    if (!response) return;
-    this.electionRecords = await response.json();
+    const { problem, text } = await this.connection.request("GET", "election");
+    this.problem = undefined;
+    if (problem) {
+      this.showProblem(problem);
+      return;
+    }
+    this.electionRecords = JSON.parse(text);
     const hasLeader = actingLeaderOf(this.live.latestStates) >= 0;
     if (!hasLeader && this.player.isFollowing) {
       this.showProblem("There is no leader now, so the replay shows the previous election.", STEP_DURATION);
@@ -219,7 +195,7 @@ class Playground {
     if (this.electionRecords.length) recording.load(this.electionRecords, this.showsDetails);
     const steps = electionSteps(recording);
     if (!steps.length) {
-      this.showProblem("The playground has no record of an election. Break the leader to cause one.");
+      this.showProblem("The playground has no complete record of the last election. Break the leader to cause one.");
       return;
     }
     player.story = undefined;
@@ -248,12 +224,13 @@ class Playground {
     const states = isFollowing ? recording.latestStates : recording.states(cursor.index);
     this.panel.showStates(states, isFollowing ? recording.end : cursor.time);
     this.panel.showFaults(this.settings.peers.map((id) => this.records.findLast(({ peer }) => peer === id) ?? {}));
+    this.panel.experiments.show(this.records.findLast(({ experiments }) => experiments)?.experiments);
+    const slowFacts = isFollowing ? this.slowMotion.facts(cursor.time) : undefined;
+    const isPresent = isFollowing && !slowFacts;
+    if (isPresent) this.panel.showLogs(recording.logsAt(Infinity), replacedWrite(recording));
+    else this.panel.showLogs(recording.logsAt(cursor.time));
     this.showHeadline(states);
-
-    const { text, rule = "" } = this.currentExplanation();
-    setWords(page.passage, text);
-    setWords(page.rule, rule);
-    page.story.classList.toggle("problem", text === this.problem?.text);
+    this.showExplanation(this.currentExplanation(slowFacts));
     showDatagram(selected?.isDatagram ? selected.text : "");
 
     document.body.dataset.mode = story ? "replay" : isFollowing ? "live" : "paused";
@@ -264,25 +241,38 @@ class Playground {
 
   showHeadline(states) {
     const { isFollowing, story, recording } = this.player;
+    const { problem } = this.connection;
     const leader = actingLeaderOf(states);
-    const { term, fault } = states[leader] ?? {};
+    const { term, fault, isInMinority } = states[leader] ?? {};
     let headline = leader < 0 ? "No leader" : `Peer ${recording.peers[leader]} leads term ${term}`;
     if (fault) headline += ", but is cut off";
+    else if (isInMinority) headline += ", but is in the minority";
     if (story) headline = `Replay: ${headline}`;
-    else if (!this.isConnected) headline = "Not connected";
+    else if (problem) headline = problem.headline;
     else if (!isFollowing) headline = `Paused: ${headline}`;
     setWords(page.title, headline);
-    const tone = leader < 0 ? "bad" : fault ? "warning" : "good";
-    page.headline.dataset.tone = story || this.isConnected ? tone : "unknown";
+    const tone = leader < 0 ? "bad" : fault || isInMinority ? "warning" : "good";
+    page.headline.dataset.tone = story || !problem ? tone : "unknown";
     if (page.lanes.ariaLabel !== headline) page.lanes.ariaLabel = headline;
   }
 
-  currentExplanation() {
+  showExplanation({ text, rule = "", facts }) {
+    /** The facts behind the sentence on the page, or `undefined` if that is not about the cluster. */
+    this.shownFacts = facts;
+    setWords(page.passage, text);
+    setWords(page.rule, rule);
+    page.story.classList.toggle("problem", [this.problem?.text, this.connection.problem?.text].includes(text));
+    page.replay.classList.toggle("primary", facts?.kind === "tied");
+  }
+
+  /** `slowFacts` are those of the slow motion, if that is running. */
+  currentExplanation(slowFacts) {
     const { recording, selected, isFollowing } = this.player;
     if (performance.now() < this.problem?.until) return this.problem;
-    if (selected) return selected.isDatagram ? explainDatagram(recording, selected) : explainEvent(recording, selected);
-    if (!this.isConnected) return { text: STOPPED_TEXT };
-    if (isFollowing) return explainPresent(recording);
+    if (selected?.isDatagram) return explainDatagram(recording, selected);
+    if (selected) return explain(selected.tie ? tieFacts(selected.tie) : eventFacts(recording, selected));
+    if (this.connection.problem) return this.connection.problem;
+    if (isFollowing) return explain(slowFacts ?? presentFacts(recording));
     return { text: "The picture is paused, but the cluster keeps running. Click an arrow to read its datagram." };
   }
 }

@@ -8,29 +8,60 @@ const STEP_DURATION = 2500;
 const LEAD_IN = 1.1e6;
 
 /** Returns the events and datagrams of the last election in a recording, from the fault that caused it until the
-    followers have answered the new leader and it holds the lease. */
+    followers have answered the new leader and it holds the lease. Returns none if the records lack its votes. */
 function electionSteps(recording) {
-  const wins = recording.transitions("leadershipWon");
+  const wins = recording.transitions("leadershipWon").sort((one, other) => one.after.term - other.after.term);
   const win = wins.at(-1);
   if (!win) return [];
   const previousWin = wins.at(-2)?.at ?? -1;
   const candidacies = recording.transitions("electionStarted").filter(({ at }) => at > previousWin && at <= win.at);
-  const start = (candidacies[0] ?? win).at;
-  const faults = recording.faultEvents.filter(({ at }) => at > previousWin && at <= start);
-  const cause = faults.findLast(({ before }) => before.role === "leader") ?? faults.at(-1);
+  const cause = causeOfElection(recording, previousWin, (candidacies[0] ?? win).at);
   const lease = recording.lives[win.peer].find(({ at, before, after }) => at >= win.at && after.lease && !before.lease);
+  const datagrams = electionDatagrams(recording, win, candidacies, cause?.at ?? previousWin);
+  const votes = datagrams.filter(({ kind, to, loss, says }) => (
+    kind === "voteReply" && to === win.peer && !loss && says.reply.voteGranted && says.reply.term === win.after.term));
+  if (new Set(votes.map(({ from }) => from)).size + 1 < recording.majority) return [];
+  // The sort is stable, so an event comes before the datagram that revealed it.
+  return [cause, ...candidacies, tieStep(recording, previousWin), win, lease, ...datagrams]
+    .filter(Boolean).sort((one, other) => one.at - other.at);
+}
+
+/** Returns the last event between two times that has taken the leader from its followers, or else the last fault. */
+function causeOfElection(recording, from, to) {
+  const separations = recording.events.filter(({ because, previous }) => because === "separated" && previous);
+  const events = [...recording.faultEvents, ...separations].filter(({ at }) => at > from && at <= to)
+    .sort((one, other) => one.index - other.index);
+  return events.findLast(({ before, after }) => before.role === "leader" && !(isHealthy(after) && !after.isInMinority))
+    ?? events.at(-1);
+}
+
+function electionDatagrams(recording, win, candidacies, since) {
+  const terms = new Set([win, ...candidacies].map(({ after }) => after.term));
+  const refusals = recording.datagrams.filter(({ at, oldLog }) => oldLog && at > since && at < win.at)
+    .filter((one, _, all) => one === all.find(({ from, to }) => from === one.from && to === one.to));
   const isPartOfElection = (datagram) => {
-    const { at, kind, says, blockedBy } = datagram;
+    const { at, kind, says, loss } = datagram;
     const term = termOf(datagram);
     if (says.rpc === "AppendEntries") return term === win.after.term && at < win.at + BROADCAST_TIME;
-    if (kind === "transfer") return candidacies.some(({ after }) => after.term === term + 1);
-    if (says.rpc !== "RequestVote" || at < start - BROADCAST_TIME || at > win.at + BROADCAST_TIME) return false;
+    if (kind === "transfer") return terms.has(term + 1);
+    if (says.rpc !== "RequestVote" || at > win.at + BROADCAST_TIME) return false;
+    if (kind === "preVote" || kind === "preVoteReply") {
+      const isRefusal = refusals.some((one) => (
+        one.says.seq === says.seq && [datagram.from, datagram.to].includes(one.from)));
+      return isRefusal || (!loss && at > (candidacies[0] ?? win).at - BROADCAST_TIME);
+    }
     // The lost requests of earlier attempts would only make the replay long.
-    return blockedBy === undefined || (term === win.after.term && at > win.at - BROADCAST_TIME);
+    return terms.has(term) && (!loss || (term === win.after.term && at > win.at - BROADCAST_TIME));
   };
-  // The sort is stable, so an event comes before the datagram that revealed it.
-  return [cause, ...candidacies, win, lease, ...recording.datagrams.filter(isPartOfElection)]
-    .filter(Boolean).sort((one, other) => one.at - other.at);
+  return recording.datagrams.filter(isPartOfElection);
+}
+
+/** Returns a step for the moment at which an arranged tie was complete, if there was one after this time. */
+function tieStep(recording, since) {
+  const records = recording.experimentRecords;
+  const record = records.findLast(({ experiments: { tie } }, index) => (
+    tie?.phase === "tied" && index > 0 && records[index - 1].experiments.tie?.phase !== "tied"));
+  return record?.at > since ? { at: record.at, tie: record.experiments.tie, sends: [] } : undefined;
 }
 
 class Replay {

@@ -99,15 +99,15 @@ class PlaygroundDrawing extends Drawing {
     this.line([[this.plot.left, this.axisHeight], [this.plot.right, this.axisHeight]], colours.line, 1);
   }
 
-  /** Shades a peer's lane while the peer is cut off. */
+  /** Shades a peer's lane while the peer is cut off, or in a minority. */
   drawSpans() {
     const { colours, unit, recording } = this;
+    const wordsOf = (state) => isSeparated(state) && (state.fault === "cut-off" ? "cut off" : "in the minority");
     recording.peers.forEach((_, peer) => {
-      const cuts = spansOf(recording, peer, ({ fault }) => fault === "cut-off", recording.begin);
       const top = this.top + peer * this.laneHeight;
-      for (const [, from, to] of this.visible(cuts)) {
+      for (const [{ look }, from, to] of this.visible(spansOf(recording, peer, wordsOf, recording.begin))) {
         this.box(from, top, to - from, this.laneHeight, colours.paused, 0.22);
-        this.label("cut off", Math.max(from, this.plot.left) + 6 * unit, top + 27 * unit, colours.ink);
+        this.label(look, Math.max(from, this.plot.left) + 6 * unit, top + 27 * unit, colours.ink);
       }
     });
   }
@@ -139,7 +139,7 @@ class PlaygroundDrawing extends Drawing {
   endOfLostArrow(datagram, [x, y]) {
     const direction = Math.sign(datagram.to - datagram.from);
     const width = this.x(datagram.at + FLIGHT_TIME) - x;
-    if (datagram.blockedBy === datagram.to) {
+    if (datagram.loss !== "senderCutOff") {
       return [x + 0.8 * width, this.y(datagram.to) - direction * 0.16 * this.laneHeight];
     }
     return [x + width * 0.8 / Math.abs(datagram.to - datagram.from), y + direction * 0.24 * this.laneHeight];
@@ -156,6 +156,13 @@ class PlaygroundDrawing extends Drawing {
     const length = ({ from, to }) => Math.abs(to - from);
     const longest = copies.reduce((best, other) => (length(other) > length(best) ? other : best));
     if (datagram.says.reply || datagram === longest) super.labelDatagram(datagram, ...rest);
+  }
+
+  labelOf(datagram) {
+    const { oldLog, entries, copies } = datagram;
+    const entry = entries.length === 1 && entryName(entries[0]);
+    const words = oldLog ? "log too old" : entry || super.labelOf(datagram);
+    return copies > 1 ? `${words} ×${copies}` : words;
   }
 
   /** Writes a peer's fault on its lane in the words of the buttons. */

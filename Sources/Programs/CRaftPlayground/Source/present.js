@@ -1,0 +1,143 @@
+/* Chooses what the live view says about the present.
+
+   The viewer's latest action decides the subject. Faults can overlap, so an event is explained only for as long as
+   what its sentence says is still true. */
+
+/** For how long the live view explains an event, in microseconds. */
+const EXPLANATION_TIME = 15e6;
+
+/** For how long the explanation of an election is not replaced by what happens next, in microseconds. */
+const RESULT_TIME = { whileCutOff: 6e6, whenRestored: 2e6, byOwnEntry: 7e6 };
+
+/** Returns the facts that explain the present moment best. */
+function presentFacts(recording) {
+  const { latestStates: states, experiments: { split, tie } } = recording;
+  if (tie && tie.phase !== "tied" && tie.phase !== "abandoned") return { kind: "arrangingTie", peer: tie.oldLeader };
+  if (!states.some((_, peer) => reachesMajority(states, peer))) return lostMajorityFacts(recording);
+  const experiment = latestExperiment(recording);
+  const faultTime = viewersFaults(recording).at(-1)?.at ?? -Infinity;
+  if (experiment.at > faultTime) return experiment.facts;
+  const isSplit = split?.isHealed === false;
+  if (isSplit && recording.end - faultTime > EXPLANATION_TIME) return splitFacts(recording);
+  return recentEventFacts(recording) ?? (isSplit ? splitFacts(recording) : calmFacts(recording));
+}
+
+function calmFacts({ peers, latestStates }) {
+  const leader = actingLeaderOf(latestStates);
+  return leader < 0 ? { kind: "noLeader" } : { kind: "calm", peer: peers[leader] };
+}
+
+function lostMajorityFacts({ peers, latestStates: states, transfers }) {
+  const size = peers.length;
+  const running = states.filter(({ process }) => process === "running");
+  if (!running.length) return { kind: "nobodyAnswers", size };
+  const leader = states.findIndex(({ role, process }) => role === "leader" && process === "running");
+  if (leader >= 0) return { kind: "leaderWithoutMajority", peer: peers[leader], size };
+  // A peer that is down may have a later term, but the others know nothing of it.
+  const term = running.every((state) => state.term === running[0].term) ? running[0].term : undefined;
+  return {
+    kind: "noMajority", size, term, reachable: Math.max(...states.map((_, peer) => reachableFrom(states, peer).length)),
+    wasRaisedByGuard: transfers.some((one) => one.says.args.leaderDead && termOf(one) + 1 === term),
+  };
+}
+
+// Experiments ---------------------------------------------------------------------------------------------------------
+
+/** Returns the `facts` of the latest experiment, and when it began (`at`), which is -Infinity if that was long ago. */
+function latestExperiment(recording) {
+  const { experiments, experiments: { write, split, tie } } = recording;
+  const candidates = [
+    { at: -Infinity },
+    write && !isPartOfSplit(experiments)
+      && { at: recording.lastChange((one) => one.write?.number), facts: writeFacts(write, recording.peers.length) },
+    split && {
+      at: recording.lastChange((one) => `${one.split?.minorityWrite.number} ${one.split?.isHealed}`),
+      facts: splitFacts(recording),
+    },
+    tie && {
+      at: recording.lastChange((one) => `${one.tie?.term} ${one.tie?.phase}`), facts: tieResultFacts(recording),
+    },
+  ];
+  return candidates.filter(Boolean).reduce((latest, one) => (one.at > latest.at ? one : latest));
+}
+
+/** Returns whether the latest write is one of the two that a split of the network makes. */
+function isPartOfSplit({ write, split }) {
+  return [split?.minorityWrite.number, split?.majorityWrite?.number].includes(write.number);
+}
+
+function splitFacts({ peers, experiments: { split: { minority, isHealed, minorityWrite, majorityWrite } } }) {
+  const size = peers.length;
+  if (isHealed) return { ...writeFacts(minorityWrite, size), isAfterHealing: true };
+  if (majorityWrite?.fate === "committed") return { kind: "splitCommitted", minority, minorityWrite, majorityWrite };
+  return { kind: "splitBegun", minority, minorityWrite, size };
+}
+
+function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
+  if (tie.phase !== "tied") return { kind: "tieAbandoned" };
+  const leader = actingLeaderOf(latestStates);
+  const newTerm = latestStates[leader]?.term;
+  return { ...tieFacts(tie), ...(newTerm > tie.term && { winner: peers[leader], newTerm }) };
+}
+
+/** Returns the minority's write from the moment at which it is replaced until the next write, or else `undefined`. */
+function replacedWrite({ experiments }) {
+  const { split } = experiments;
+  return split?.minorityWrite.replacedOn.length && isPartOfSplit(experiments) ? split.minorityWrite : undefined;
+}
+
+// Faults and elections ------------------------------------------------------------------------------------------------
+
+/** Returns the faults and repairs, except for the repair with which the playground ends a split vote. */
+function viewersFaults(recording) {
+  const { faultEvents, peers, experiments: { tie } } = recording;
+  const endOfTie = tie && faultEvents.find(({ at, peer, before }) => (
+    peers[peer] === tie.oldLeader && before.fault === "cut-off" && before.term < tie.term
+    && at > recording.lastChange((one) => one.tie?.term)));
+  return faultEvents.filter((event) => event !== endOfTie);
+}
+
+/** Returns the facts of the latest event that is still true, or `undefined` if the cluster has been calm. */
+function recentEventFacts(recording) {
+  const leader = actingLeaderOf(recording.latestStates);
+  // The first election needs no explanation, because the viewer has not done anything yet.
+  const win = recording.transitions("leadershipWon").findLast(({ peer, after: { term } }) => (
+    peer === leader && term === recording.latestState(peer).term && term > 1));
+  const isSoonAfterWin = ({ at }, duration) => at >= win?.at && at < win.at + duration;
+  // Without a leader, what has happened to a follower is beside the point.
+  const faults = lastingFaultEvents(recording).filter((event) => (leader < 0 ? event.before.role === "leader"
+    : !isHealthy(event.after) || !isSoonAfterWin(event, RESULT_TIME.whenRestored)));
+  const endings = lastingEndings(recording)
+    .filter((event) => !event.after.fault || !isSoonAfterWin(event, RESULT_TIME.whileCutOff));
+  const refusal = leader < 0 && recording.datagrams.findLast(({ oldLog, to }) => (
+    oldLog && (recording.logsAt(Infinity)[to].entries.at(-1)?.index ?? 0) === oldLog.candidate.index));
+  const latest = [win, refusal, ...faults, ...endings].filter(Boolean).sort((one, other) => one.at - other.at).at(-1);
+  const age = recording.end - latest?.at;
+  if (!(age < EXPLANATION_TIME)) return undefined;
+  if (latest === refusal) return oldLogFacts(recording, refusal);
+  const ownEntry = latest === win && age > RESULT_TIME.byOwnEntry && ownEntryFacts(recording, win);
+  return ownEntry || eventFacts(recording, latest);
+}
+
+/** Returns each peer's last fault or repair, unless a later election has outdated it. */
+function lastingFaultEvents(recording) {
+  const { faultEvents, peers, latestStates } = recording;
+  return peers.map((_, peer) => faultEvents.findLast((event) => event.peer === peer)).filter((event) => (
+    event && event.after.fault === latestStates[event.peer].fault
+    && (!isHealthy(event.after) || highestTerm(recording.states(event.index)) === highestTerm(latestStates))));
+}
+
+/** Returns the events in which a peer has lost its lease or its leadership, if it runs and has not regained them. */
+function lastingEndings(recording) {
+  const states = recording.latestStates;
+  const leases = recording.expiredLeases.filter(({ peer }) => (
+    states[peer].role === "leader" && !states[peer].lease && !reachesMajority(states, peer)));
+  const stepDowns = recording.transitions("leadershipLost").filter(({ peer }) => states[peer].role === "follower");
+  return [...leases, ...stepDowns].filter(({ peer }) => states[peer].process === "running");
+}
+
+/** Returns the facts of the empty entry with which a leader has begun its term, or `undefined` if it has none. */
+function ownEntryFacts(recording, { peer, after: { term } }) {
+  const entry = recording.logsAt(Infinity)[peer].entries.find((one) => one.isEmpty && one.term === term);
+  return entry && { kind: "ownEntry", peer: recording.peers[peer], index: entry.index, term };
+}

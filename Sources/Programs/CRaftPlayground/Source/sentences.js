@@ -1,0 +1,174 @@
+/* The words for each kind of facts. A sentence may say only what its facts say, or what Raft's rules imply. */
+
+/** Returns the `text` and the `rule` for some facts, together with the `facts` themselves. */
+function explain(facts) { return { ...SENTENCES[facts.kind](facts), facts }; }
+
+/** Returns words such as "peer 1" or "peers 1, 2 and 3". */
+function peerNames(ids) {
+  return ids.length > 1 ? `peers ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}` : `peer ${ids[0]}`;
+}
+
+function majorityOf(size) { return Math.floor(size / 2) + 1; }
+
+// The cluster as a whole ----------------------------------------------------------------------------------------------
+
+const CLUSTER_SENTENCES = {
+  calm: ({ peer }) => explanation(`Peer ${peer} sends a heartbeat every second. Each one resets a follower’s election `
+    + "timer to a random time, so that two followers rarely time out together and split the vote. Break the leader, "
+    + "or press Write.", "randomTimeouts"),
+  noLeader: () => explanation("There is no leader. The first follower whose random election timer runs out will ask "
+    + "for votes.", "timeout"),
+  nobodyAnswers: ({ size }) => explanation(`No peer is running, and a leader needs ${majorityOf(size)} of ${size} `
+    + `votes. Restore ${majorityOf(size)} peers.`, "majority"),
+  leaderWithoutMajority: ({ peer, size }) => explanation(`Peer ${peer} can no longer reach a majority `
+    + `(${majorityOf(size)} of ${size} peers), so it cannot renew its lease and will step down.`, "stepDown"),
+  noMajority: ({ size, reachable, term, wasRaisedByGuard }) => {
+    const limit = reachable > 1 ? `only ${reachable} peers can reach each other` : "no peer can reach another";
+    const opening = `A leader needs a majority of ${majorityOf(size)} votes, but ${limit}.`;
+    const result = term === undefined ? "No new term begins" : `The term stays at ${term}`;
+    return explanation(wasRaisedByGuard
+      ? `${opening} The guard’s TimeoutNow raised the term once. ${result}, because every other election must first `
+        + "win a pre-vote."
+      : `${opening} ${result}, because a peer first asks with a pre-vote whether it could win, and raises its term `
+        + "only if a majority says yes.", "noMajority");
+  },
+};
+
+// Faults --------------------------------------------------------------------------------------------------------------
+
+function faultWords(fault) {
+  return {
+    "kill": "was killed with kill -9", "power-off": "has lost its power",
+    "freeze": "is frozen", "cut-off": "is cut off",
+  }[fault] ?? "has stopped answering";
+}
+
+function repairWords(fault) { return fault === "cut-off" ? "is connected again" : "continues"; }
+
+const FAULT_SENTENCES = {
+  followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${faultWords(fault)}. It was not the leader, and the `
+    + "cluster works as long as a majority of its peers can reach each other.", "majority"),
+  leaderFault: ({ peer, fault }) => {
+    const opening = `Peer ${peer}, the leader, ${faultWords(fault)}.`;
+    if (fault === "kill") {
+      return explanation(`${opening} Its guard, a small companion process, survives and sees that at once.`,
+        "timeoutNow");
+    }
+    return explanation(fault === "cut-off"
+      ? `${opening} Its heartbeats are lost, so its lease and the followers’ random timers run down.`
+      : `${opening} Nobody tells the followers, but without heartbeats their random timers run down.`, "timeout");
+  },
+  restarted: ({ peer }) => explanation(`Peer ${peer} starts again as a follower, with the term, the vote and the log `
+    + "that it had saved on its disk.", "persistent"),
+  missedElection: ({ peer, fault, term, newTerm }) => explanation(`Peer ${peer} ${repairWords(fault)}. It has missed `
+    + `an election, so it moves from term ${term} to term ${newTerm} as soon as it hears from the others.`,
+  "higherTerm"),
+  missedNoElection: ({ peer, fault, term }) => explanation(`Peer ${peer} ${repairWords(fault)}. It has missed no `
+    + `election, so it stays in term ${term}.`, "respond"),
+  resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${repairWords(fault)}, in term ${term}. The peers that `
+    + "it can reach know of no later term.", "respond"),
+  separated: ({ peer }) => explanation(`The network is split, and peer ${peer} is in the minority. Its datagrams no `
+    + "longer reach the majority.", "timeout"),
+  rejoined: ({ peer }) => explanation(`The network is healed, so peer ${peer} is no longer in a minority.`, "respond"),
+  silent: ({ peer }) => explanation(`Peer ${peer} does not answer.`),
+  reported: ({ peer, role, term }) => explanation(`Peer ${peer} reports that it is a ${role} in term ${term}.`),
+};
+
+// Elections -----------------------------------------------------------------------------------------------------------
+
+const CANDIDACY_REASONS = {
+  timeout: { rule: "timeout", words: (peer) => `Peer ${peer}’s election timer ran out without a heartbeat.` },
+  retry: {
+    rule: "splitVote", words: (peer, term) => `Nobody has won term ${term - 1}, so peer ${peer} has tried again.`,
+  },
+  guard: {
+    rule: "timeoutNow",
+    words: (peer) => `The dead leader’s guard sent TimeoutNow, so peer ${peer} did not wait for its timer.`,
+  },
+  handover: {
+    rule: "timeoutNow", words: (peer) => `The leader sent TimeoutNow, so peer ${peer} did not wait for its timer.`,
+  },
+  newerLog: { rule: "campaign", words: (peer) => `Peer ${peer} has refused another peer, and has tried itself.` },
+  majorityBack: {
+    rule: "campaign", words: (peer) => `A majority can be reached again, so peer ${peer}’s pre-vote has succeeded.`,
+  },
+  start: {
+    rule: "campaign", words: (peer) => `The cluster has just started, so peer ${peer} did not wait for its timer.`,
+  },
+  unknown: { rule: "campaign", words: (peer) => `Peer ${peer} found that the cluster had no leader.` },
+};
+
+function lastEntryWords({ index, term }) { return index ? `ends with entry ${index} of term ${term}` : "is empty"; }
+
+const ELECTION_SENTENCES = {
+  candidacy: ({ peer, term, reason }) => explanation(`${CANDIDACY_REASONS[reason].words(peer, term)} It becomes a `
+    + `candidate in term ${term}, and votes for itself.`, CANDIDACY_REASONS[reason].rule),
+  voted: ({ peer, candidate, term }) => explanation(`Peer ${peer} votes for peer ${candidate} in term ${term}.`,
+    "grant"),
+  gotMajority: ({ peer, term, size }) => explanation(`Peer ${peer} has the votes of a majority (at least `
+    + `${majorityOf(size)} of ${size}), so it leads term ${term}.`, "majority"),
+  elected: ({ peer, term, reason, refusedPeer, cutOffPeer }) => {
+    const text = `${CANDIDACY_REASONS[reason].words(peer, term)} It asked for votes, got a majority, and now leads `
+      + `term ${term}.`;
+    if (refusedPeer) return explanation(`${text} Peer ${refusedPeer} was refused: its log was too old.`, "upToDate");
+    return explanation(cutOffPeer ? `${text} The cut-off peer ${cutOffPeer} has lost its lease.` : text, "majority");
+  },
+  oldLog: ({ peer, voter, isPreVote, logs }) => explanation(`Peer ${voter} refuses peer ${peer}`
+    + `${isPreVote ? " in the pre-vote" : " its vote"}. Peer ${peer}’s log is too old: it `
+    + `${lastEntryWords(logs.candidate)}, but the log of peer ${voter} ${lastEntryWords(logs.voter)}.`, "upToDate"),
+  ownEntry: ({ peer, index, term }) => explanation(`Peer ${peer} has begun term ${term} with entry ${index}, which is `
+    + "empty. A new leader needs an entry of its own term before it can commit those of earlier terms.", "ownEntry"),
+  handedOver: ({ peer }) => explanation(`Peer ${peer} has handed its leadership over, and follows.`, "timeoutNow"),
+  deposed: ({ peer, term, newTerm }) => explanation(`Peer ${peer} was the leader of term ${term}. It has now heard of `
+    + `term ${newTerm}, so it steps down and follows.`, "higherTerm"),
+  gaveUp: ({ peer }) => explanation(`Peer ${peer} has not heard from a majority in time, so it steps down.`,
+    "stepDown"),
+  leaseLost: ({ peer }) => explanation(`Peer ${peer} has lost its lease, because no majority answers its heartbeats. `
+    + "If it ran a service, it would have stopped that service by now.", "lease"),
+  leaseGained: ({ peer }) => explanation(`Peer ${peer} now holds the lease, because a majority has answered its `
+    + "heartbeats and no earlier lease can still be running.", "lease"),
+  arrangingTie: ({ peer }) => explanation(`The playground is arranging a tie. It has cut off peer ${peer}, the leader, `
+    + "and holds and drops datagrams so that two followers become candidates at the same moment.", "timeout"),
+  tied: ({ term, candidates, votes, winner, newTerm }) => {
+    const tie = `The playground has arranged a tie: ${peerNames(candidates)} each got ${votes} `
+      + `${votes > 1 ? "votes" : "vote"} in term ${term}, which is no majority.`;
+    return explanation(winner
+      ? `${tie} After a random delay, peer ${winner} won term ${newTerm}. Press Replay this election to see it.`
+      : `${tie} Each of them waits for a random time before it tries again.`, "splitVote");
+  },
+  tieAbandoned: () => explanation("The playground could not arrange a tie this time, and has stopped holding "
+    + "datagrams. Press Split vote to try again.", "splitVote"),
+};
+
+// Writes --------------------------------------------------------------------------------------------------------------
+
+function healedWords(isAfterHealing) { return isAfterHealing ? "The network is healed. " : ""; }
+
+const WRITE_SENTENCES = {
+  writeSent: ({ number, receiver, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A client has sent `
+    + `x=${number} to peer ${receiver}, and has not been told of success.`, "command"),
+  writeAppended: ({ number, receiver, index }) => explanation(`A client writes x=${number}. Peer ${receiver}, the `
+    + `leader, adds it to its log as entry ${index}, and sends the entry to the followers.`, "command"),
+  writeReplicated: ({ index, holders, size }) => explanation(`${holders.length} of ${size} peers now have entry `
+    + `${index}, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. Each follower that has saved it `
+    + "tells the leader so.", "append"),
+  writeCommitted: ({ number, index, isConfirmed, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A `
+    + `majority has saved x=${number}, so entry ${index} is committed. ${isConfirmed
+      ? "Only now was the client told of success. The followers learn of the commit from the next heartbeat."
+      : "Its client was not told, so a write without an answer may still have succeeded."}`, "commit"),
+  writeUncommitted: ({ number, index, holders, size, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}`
+    + `The write x=${number} is entry ${index} on ${peerNames(holders)}, but is not committed. That needs a leader and `
+    + `${majorityOf(size)} of ${size} peers, so its client has not been told of success.`, "commit"),
+  writeReplaced: ({ number, index, replacedOn, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}On `
+    + `${peerNames(replacedOn)}, a later leader’s entry ${index} has replaced x=${number}. That write was never `
+    + "committed, and its client was never told of success, so no promise is broken.", "conflict"),
+  splitBegun: ({ minority, minorityWrite: { number, receiver }, size }) => explanation("The network is split, and a "
+    + `client has sent x=${number} to peer ${receiver}. Its side has only ${minority.length} of ${size} peers, so the `
+    + "entry cannot be committed, and the client is not told of success.", "commit"),
+  splitCommitted: ({ minorityWrite, majorityWrite }) => explanation(`The majority has elected peer `
+    + `${majorityWrite.receiver}, and has committed x=${majorityWrite.number}. In the minority, `
+    + `x=${minorityWrite.number} is not committed, and its client was never told of success. Now heal the network.`,
+  "commit"),
+};
+
+const SENTENCES = { ...CLUSTER_SENTENCES, ...FAULT_SENTENCES, ...ELECTION_SENTENCES, ...WRITE_SENTENCES };

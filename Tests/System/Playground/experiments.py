@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""Writes, splits the network and splits a vote in the playground's page, and compares it with the peers' own state.
+
+usage: experiments.py BIN [DIR]    (BIN has raftd, raftctl and raftplay; screenshots are saved in DIR)
+
+Skipped, with a message, if there is no Chromium.
+"""
+
+import collections
+import json
+
+from viewer import entry_names, run_with_three_and_five_peers
+
+from cluster import check, wait  # isort: skip
+
+
+def blocker(viewer, name):
+    """Why a button is disabled, or None if it is not."""
+    is_disabled, title = viewer.browser.run(f"[{viewer.button(name)}.ariaDisabled, {viewer.button(name)}.title]")
+    return title if is_disabled == "true" else None
+
+
+def click_when_enabled(viewer, name):
+    wait(lambda: not blocker(viewer, name), f"{name} is enabled")
+    viewer.click(name)
+
+
+def agreed_log(viewer):
+    """Waits until all rows show the same committed entries, which end as the peers' logs do. Returns those entries."""
+    def agreement():
+        rows = {tuple(row) for row in viewer.drawn_logs().values()}
+        states = viewer.play.own_states()
+        ends = {(one["lastLogIndex"], one["lastLogTerm"], one["commitIndex"] == one["lastLogIndex"])
+                for one in states.values()}
+        row = rows.pop()
+        return not rows and len(states) == len(viewer.peers) and row and ends == {row[-1]} and row[-1][2] and row
+    return wait(agreement, "all logs are equal and committed")
+
+
+def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
+    leader, term = viewer.agreed_leader()
+    check(not any(viewer.drawn_logs().values()), "the logs are empty")
+    viewer.screenshot("calm", after=8)
+    # The page itself records each sentence with the logs beside it, so that a slow test misses none.
+    rows = ", ".join(entry_names(peer) for peer in viewer.peers)
+    viewer.browser.run(f"""window.seen = [];
+        new MutationObserver(() => seen.push([page.passage.textContent, page.rule.textContent, [{rows}]]))
+            .observe(page.passage, {{ childList: true }})""")
+    viewer.click("Write")
+    viewer.screenshot("write-appended", after=0.9)
+    viewer.screenshot("write-replicated", after=1.2)
+    check(agreed_log(viewer) == ((1, term, True),) and viewer.play.raftctl("get", "x") == "1", "the write is real")
+    viewer.reads("#passage", "entry 1 is committed. Only now was the client told of success")
+    viewer.screenshot("write-committed")
+
+    def step(words):
+        found = [(rule, rows) for text, rule, rows in viewer.browser.run("seen") if words in text]
+        check(found and found[-1][0].startswith("Figure 2"), f"no step says {words}: {viewer.browser.run('seen')}")
+        return found[-1][1]
+    uncommitted = [f"entry 1, term {term}, not committed"]
+    check(step("adds it to its log") == [uncommitted if peer == leader else [] for peer in viewer.peers], "it arrives")
+    check(step("which is a majority").count(uncommitted) > len(viewer.peers) / 2, "a majority has it, uncommitted")
+
+
+def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
+    old, old_term = viewer.agreed_leader()
+    check(blocker(viewer, "Heal the network") == "The network is not split.", "there is nothing to heal")
+    viewer.press("Split the network")
+    viewer.reads("#passage", f"sent x=2 to peer {old}. .* cannot be committed")
+    viewer.screenshot("split-begun")
+    viewer.reads("#passage", "has committed x=3. In the minority, x=2 is not committed, .* never told of success")
+    leader = int(viewer.reads("[role=status]", rf"^Peer ([^{old}]) leads term \d+$")[1])
+    term = viewer.play.own_states()[leader]["term"]
+    minority_log = [(1, old_term, True), (2, old_term, False)]
+    majority_log = [(1, old_term, True), (2, term, True), (3, term, True)]
+
+    def shows_both_sides():
+        logs = viewer.drawn_logs()
+        minority = [peer for peer, log in logs.items() if log == minority_log]
+        majority = [peer for peer, log in logs.items() if log == majority_log]
+        return len(minority) == len(logs) // 2 and len(minority + majority) == len(logs) and minority
+    minority = wait(shows_both_sides, "the two sides have different logs")
+    states = viewer.play.own_states()
+    check(old in minority and all((states[peer]["lastLogIndex"], states[peer]["commitIndex"]) == (2, 1)
+                                  for peer in minority), states)
+    check("Heal it first" in blocker(viewer, "Split the network") + blocker(viewer, "Split vote"), "one at a time")
+    viewer.screenshot("split-committed")
+
+    viewer.press("Heal the network")
+    viewer.reads("#passage", "entry 2 has replaced x=2. .* its client was never told of success")
+    check("conflicts with a new one" in viewer.text("#rule"), viewer.text("#rule"))
+    check(list(agreed_log(viewer)) == majority_log and viewer.play.raftctl("get", "x") == "3", "x=2 is gone for good")
+    check(viewer.text("#peers").count("x=2 was replaced") == len(minority), viewer.text("#peers"))
+    viewer.screenshot("healed")
+
+
+def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer):
+    old, old_term = viewer.agreed_leader()
+    click_when_enabled(viewer, "Split vote")
+    viewer.reads("#passage", f"is arranging a tie. It has cut off peer {old}")
+    viewer.screenshot("tie-arranging")
+    viewer.reads("#passage", f"has arranged a tie: .* in term {old_term + 1}, .* Press Replay this election")
+    check(viewer.agreed_leader()[1] > old_term + 1, "the tied term has no leader, and the old leader is back")
+    viewer.screenshot("tied", after=0)
+
+    viewer.click("Replay this election")
+    viewer.reads("[role=status]", "^Replay: ")
+    steps = viewer.replay_steps()
+    calls = [call for _, call in steps if call and call["rpc"] == "RequestVote"]
+    candidates = {call["from"] for call in calls if call.get("args", {}).get("term") == old_term + 1}
+    votes = collections.Counter(call["to"] for call in calls
+                                if call.get("reply", {}).get("voteGranted") and call["reply"]["term"] == old_term + 1)
+    check([1 + votes[peer] for peer in candidates] == [len(viewer.peers) // 2] * 2, f"{candidates} have got {votes}")
+    position = next(position for position, (text, _) in enumerate(steps) if "has arranged a tie" in text)
+    viewer.browser.run(f"player.story.goTo({position}, false)")
+    viewer.screenshot("tie-replay", after=0.3)
+    viewer.click("Back to live")
+
+
+def a_peer_with_an_old_log_is_refused_in_the_pre_vote(viewer):
+    leader, _ = viewer.agreed_leader()
+    before = agreed_log(viewer)[-1][0]
+    behind = next(peer for peer in viewer.peers if peer != leader)
+    viewer.click(f"Cut off peer {behind}")
+    click_when_enabled(viewer, "Write")
+    viewer.reads("#passage", f"entry {before + 1} is committed")
+    check(viewer.drawn_logs()[behind][-1][0] == before, "the cut-off peer lacks the entry")
+    viewer.browser.wait(f"player.recording.datagrams.some(({{ kind, from }}) => kind === 'preVote' && from === {behind - 1})")
+    viewer.click(f"Power off peer {leader}")
+    viewer.click(f"Restore peer {behind}")
+    viewer.reads("#passage", f"refuses peer {behind} in the pre-vote. Peer {behind}’s log is too old: "
+                             f"it ends with entry {before} of")
+    viewer.screenshot("old-log", after=0.7)
+    viewer.reads("#passage", f"now leads term .* Peer {behind} was refused: its log was too old")
+    new_leader, term = viewer.agreed_leader(without=leader)
+    check(new_leader != behind, "the peer with the old log does not win")
+    viewer.reads("#passage", f"Peer {new_leader} has begun term {term} with entry {before + 2}, which is empty")
+    viewer.screenshot("own-entry", after=0)
+    viewer.click(f"Restore peer {leader}")
+
+
+def the_rows_stay_short_after_many_writes(viewer):
+    viewer.agreed_leader()
+    before = agreed_log(viewer)[-1][0]
+    for _ in range(20):
+        viewer.click("Write")
+    viewer.play.raftctl("put", "other", "a value from another client")
+    wait(lambda: agreed_log(viewer)[-1][0] == before + 21, "all writes are committed")
+    check(len(agreed_log(viewer)) == 4, "a row has the last four entries")
+    size = viewer.browser.run("[document.documentElement.scrollWidth, document.documentElement.scrollHeight]")
+    check(size == [1280, 720], f"the page measures {size}")
+    viewer.screenshot("many-writes")
+
+
+def a_button_that_cannot_work_is_disabled_and_says_why(viewer):
+    check(not viewer.browser.complaints, viewer.browser.complaints)
+    leader, _ = viewer.agreed_leader()
+    for peer in [peer for peer in viewer.peers if peer != leader][:len(viewer.peers) // 2]:
+        viewer.click(f"Power off peer {peer}")
+    for name in ("Split the network", "Split vote"):
+        wait(lambda name=name: "Restore a peer" in (blocker(viewer, name) or ""), f"{name} is disabled")
+    viewer.click("Split vote")
+    viewer.reads("#passage", "Restore a peer")
+    check(not blocker(viewer, "Write") and leader not in viewer.play.faults(), "the leader can still be written to")
+    viewer.screenshot("disabled", after=0)
+    viewer.click(f"Power off peer {leader}")
+    wait(lambda: "needs a leader" in (blocker(viewer, "Write") or ""), "Write is disabled")
+    check(all("409" in complaint for complaint in viewer.browser.complaints), json.dumps(viewer.browser.complaints))
+
+
+if __name__ == "__main__":
+    run_with_three_and_five_peers(
+        a_write_arrives_reaches_a_majority_and_is_committed, the_minoritys_write_is_never_confirmed_and_is_replaced,
+        a_split_vote_is_a_real_tie_and_can_be_replayed, a_peer_with_an_old_log_is_refused_in_the_pre_vote,
+        the_rows_stay_short_after_many_writes, a_button_that_cannot_work_is_disabled_and_says_why)

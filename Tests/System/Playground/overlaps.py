@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""Presses the playground's buttons at random, and checks that the page says and draws nothing false.
+
+usage: overlaps.py BIN    (a directory with raftd, raftctl and raftplay)
+
+RAFT_SEED chooses the buttons (default 1), and RAFT_PRESSES says how many to press (default 30). The peers' timing
+differs from run to run. Skipped, with a message, if there is no Chromium.
+"""
+
+import collections
+import os
+import random
+import re
+
+from truth import History, Truth
+from viewer import entry_names, parse_entry, run_with_three_and_five_peers
+
+from cluster import check, wait  # isort: skip
+
+SEED = int(os.environ.get("RAFT_SEED", "1"))
+PRESSES = int(os.environ.get("RAFT_PRESSES", "30"))
+
+# The slow motion of a write shows the past, and experiments.py tests it.
+SLOW_MOTION = ("writeAppended", "writeReplicated")
+
+
+def choose_button(generator, truth):
+    """A random button. Repairs become likelier with each fault, so that the cluster often has a majority."""
+    healthy = [peer for peer in range(1, truth.size + 1) if peer not in truth.faults]
+    leaders = [peer for peer in healthy if truth.leads(peer)]
+    weights = {"Write": 3, "Replay this election": 1.5}
+    weights |= {"Heal the network": 3} if truth.minority else {"Split the network": 2, "Split vote": 1.5}
+    weights |= {f"Restore peer {peer}": 2 + len(truth.faults) for peer in truth.faults}
+    weights |= {f"{fault} peer {peer}": 0.8 if peer in leaders else 0.9 / truth.size
+                for fault in ("Kill", "Power off", "Freeze", "Cut off") for peer in healthy}
+    return generator.choices(list(weights), list(weights.values()))[0]
+
+
+def read_page_after(viewer, truth):
+    """Waits until the page has heard from each running peer after `truth` was taken, and returns what it shows."""
+    rows = ", ".join(entry_names(peer) for peer in viewer.peers)
+    script = f"""(() => {{
+        const {{ playground }} = player;
+        const isNew = (id) => playground.records.some(({{ peer, at }}) => peer === id && at > {truth.time} + 1e5);
+        if (!playground.settings.peers.every(isNew)) return null;
+        playground.tick();
+        playground.showPanels();
+        return {{ facts: playground.shownFacts, text: page.passage.textContent, headline: page.title.textContent,
+                  rows: [{rows}] }};
+    }})()"""
+    return wait(lambda: viewer.browser.run(script), "the page has heard from all peers", pause=0.1)
+
+
+def compare(viewer, history):
+    """Compares the page with the peers, and returns the kind of its facts, or None if the cluster has changed."""
+    before = Truth(viewer.play, len(viewer.peers), history)
+    shown = read_page_after(viewer, before)
+    truth = Truth(viewer.play, len(viewer.peers), history)
+    facts = shown.get("facts")
+    if not truth.is_same_as(before) or not facts or facts["kind"] in SLOW_MOTION:
+        return None
+    evidence = f"the page shows {shown}, but the peers have {truth}"
+    check(truth.agrees_with(facts), f"a false sentence: {evidence}")
+    check(not re.search("undefined|null|NaN", shown["text"]), f"a broken sentence: {evidence}")
+    if found := re.match(r"Peer (\d) leads term (\d+)", shown["headline"]):
+        check(truth.leads(int(found[1]), int(found[2])), f"a false headline: {evidence}")
+    else:
+        check(not truth.has_working_leader(), f"the headline misses the leader: {evidence}")
+    for peer in truth.states:
+        row = [parse_entry(name) for name in shown["rows"][peer - 1]]
+        check(truth.agrees_with_row(peer, row), f"a false log of peer {peer}: {evidence}")
+    return facts["kind"]
+
+
+def check_replay(viewer, history):
+    """Checks that the winner of the replay has led that term, and that the steps show its majority."""
+    viewer.reads("[role=status]", "^Replay: ")
+    steps = viewer.browser.run("""player.story.steps.map((step) => (step.isDatagram
+        ? { ...step.says, loss: step.loss, text: explainDatagram(player.recording, step).text }
+        : explain(step.tie ? tieFacts(step.tie) : eventFacts(player.recording, step))))""")
+    win = next(step["facts"] for step in steps if step.get("facts", {}).get("kind") == "gotMajority")
+    voters = {step["from"] for step in steps if step.get("to") == win["peer"] and not step.get("loss")
+              and step.get("reply", {}).get("voteGranted") and step["reply"]["term"] == win["term"]}
+    check(len(voters) + 1 > len(viewer.peers) / 2, f"the replay shows only the votes of {voters}: {steps}")
+    check(history.leaders.get(win["term"], win["peer"]) == win["peer"], f"{win}, but {history.leaders}")
+    check(not any(re.search("undefined|null|NaN", step["text"]) for step in steps), steps)
+    viewer.click("Back to live")
+
+
+def the_page_stays_true_while_faults_overlap(viewer):
+    size = len(viewer.peers)
+    generator = random.Random(f"{SEED} {size}")
+    history = History()
+    pressed = []
+    kinds = collections.Counter()
+    viewer.agreed_leader()
+    try:
+        for _ in range(PRESSES):
+            pressed.append(choose_button(generator, Truth(viewer.play, size, history)))
+            viewer.click(pressed[-1])
+            viewer.browser.run("player.playground.connection.lastRequest")
+            if pressed[-1] == "Replay this election":
+                check_replay(viewer, history)
+            # A refusal would hide the sentences for some seconds.
+            viewer.browser.run("player.playground.problem = undefined")
+            # A comparison takes about half a second, and an election timeout about eight of them.
+            kinds.update(compare(viewer, history) for _ in range(generator.choice([0, 1, 1, 2, 4, 12])))
+    except AssertionError:
+        print(f"RAFT_SEED={SEED}, {size} peers: {pressed}")
+        raise
+    check(all("409" in complaint for complaint in viewer.browser.complaints), viewer.browser.complaints)
+    check(len(kinds) > 4, f"too few kinds of sentences were compared: {kinds}")
+    print(f"RAFT_SEED={SEED}, {size} peers, {len(history.leaders)} leaders: {dict(kinds)}")
+
+
+if __name__ == "__main__":
+    run_with_three_and_five_peers(the_page_stays_true_while_faults_overlap)
