@@ -1,5 +1,6 @@
 # Makes a release of each tag such as v0.6.0: a Debian package and an archive of the programs for x86-64 and for arm64,
-# with the script that makes them on any machine. Nothing is built unless the tagged commit passes CI.
+# with the script that makes them on any machine, and an archive of the lessons. Nothing is built unless the tagged
+# commit passes CI.
 name: Release
 
 on:
@@ -57,6 +58,11 @@ jobs:
         with:
           path: files
           merge-multiple: true
+      - name: Write the lessons as web pages that open offline
+        run: |
+          tar -xzf files/raft-*-linux-x86_64.tar.gz
+          raft-*-linux-x86_64/raftsim --stories raft-lessons
+          zip -qr "files/raft-${GITHUB_REF_NAME#v}-lessons.zip" raft-lessons
       - name: Publish the files, with the newest part of the changelog
         env:
           GH_TOKEN: ${{ github.token }}

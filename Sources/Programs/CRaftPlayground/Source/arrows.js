@@ -83,11 +83,13 @@ function mainDatagrams(items, { peers, heartbeat }) {
   const states = peers.map(() => ({}));
   const main = new Set();
   for (const item of items) {
-    const { at, from, kind, request, oldLog, says } = item;
+    const { at, from, kind, loss, request, oldLog, says } = item;
     if (item.experiments) {
       states.forEach((state, peer) => { state.isInMinority = isInMinority(item.experiments, peers[peer]); });
     } else if (!item.isDatagram) {
       states[peers.indexOf(item.peer)].fault = item.fault ?? (item.report ? null : "silent");
+    } else if (loss === "tie") {
+      // What the playground drops for a tie is repeated by its sender, and would only crowd the election.
     } else if (MAIN_KINDS.has(kind)) {
       main.add(item);
       if (kind === "heartbeatReply") states[from].heardAt = at;

@@ -30,7 +30,7 @@ class LogRow {
       .map((entry) => entryElement(entry, entry.index <= commit, entry.index - firstIndex + 1)));
     this.caption.className = replacedNumber || commit < ownLastIndex ? "notable" : "";
     if (replacedNumber) {
-      this.caption.replaceChildren(element("s", {}, `x=${replacedNumber}`), ` was replaced at ${replaced.index}`);
+      this.caption.replaceChildren(element("s", {}, `x=${replacedNumber}`), " was replaced");
     } else {
       this.caption.textContent = describeLog(ownLastIndex, commit);
     }
@@ -42,7 +42,7 @@ function entryElement(entry, isCommitted, column) {
   const name = `entry ${index}, term ${term}, ${isCommitted ? "committed" : "not committed"}`;
   const item = element("li", { "aria-label": name, "title": name, "class": isCommitted && "committed" },
     element("span", { class: "index" }, `${index}${isCommitted ? " ✓" : ""}`),
-    element("span", { class: "entry-box" }, element("b", {}, entryName(entry) || "…"), `term ${term}`));
+    element("span", { class: "entry-box" }, element(entry.isEmpty ? "i" : "b", {}, entryName(entry) || "…"), `term ${term}`));
   item.style.gridColumn = column;
   item.style.setProperty("--term-colour", `var(--term-${1 + ((term - 1) % 7)})`);
   return item;

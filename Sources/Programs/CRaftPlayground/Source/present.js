@@ -80,10 +80,10 @@ function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
   return { ...tieFacts(tie), ...(newTerm > tie.term && { winner: peers[leader], newTerm }) };
 }
 
-/** Returns the minority's write from the moment at which it is replaced until the next write, or else `undefined`. */
-function replacedWrite({ experiments }) {
-  const { split } = experiments;
-  return split?.minorityWrite.replacedOn.length && isPartOfSplit(experiments) ? split.minorityWrite : undefined;
+/** Returns the minority's write if it was replaced a short while ago, or else `undefined`. */
+function replacedWrite(recording) {
+  const age = recording.end - recording.lastChange(({ split }) => split?.minorityWrite.replacedOn.length);
+  return age < EXPLANATION_TIME ? recording.experiments.split?.minorityWrite : undefined;
 }
 
 // Faults and elections ------------------------------------------------------------------------------------------------

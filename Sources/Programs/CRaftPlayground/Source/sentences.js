@@ -149,9 +149,9 @@ const WRITE_SENTENCES = {
     + `x=${number} to peer ${receiver}, and has not been told of success.`, "command"),
   writeAppended: ({ number, receiver, index }) => explanation(`A client writes x=${number}. Peer ${receiver}, the `
     + `leader, adds it to its log as entry ${index}, and sends the entry to the followers.`, "command"),
-  writeReplicated: ({ index, holders, size }) => explanation(`${holders.length} of ${size} peers now have entry `
-    + `${index}, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. Each follower that has saved it `
-    + "tells the leader so.", "append"),
+  writeReplicated: ({ index, holders, size }) => explanation(`Entry ${index} has reached ${holders.length} of `
+    + `${size} peers, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. Each follower that has `
+    + "saved it tells the leader so.", "append"),
   writeCommitted: ({ number, index, isConfirmed, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A `
     + `majority has saved x=${number}, so entry ${index} is committed. ${isConfirmed
       ? "Only now was the client told of success. The followers learn of the commit from the next heartbeat."

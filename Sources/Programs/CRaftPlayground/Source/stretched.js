@@ -155,6 +155,8 @@ class PlaygroundDrawing extends Drawing {
     const copies = this.captions.map(([other]) => other).filter(({ at }) => at === datagram.at);
     const length = ({ from, to }) => Math.abs(to - from);
     const longest = copies.reduce((best, other) => (length(other) > length(best) ? other : best));
+    // The reason for a refusal matters more than the name of the request, and both would not fit.
+    if (this.captions.some(([other]) => other.oldLog && other.request === datagram)) return;
     if (datagram.says.reply || datagram === longest) super.labelDatagram(datagram, ...rest);
   }
 

@@ -15,7 +15,8 @@ extension LogLine {
         LogLine(
             .error, "storeStalled", [],
             "no majority has saved an entry for 3 s, so the store takes no changes, and a new "
-                + "leader answers no reads: raftctl check shows which disks are full or hang")
+                + "leader answers no reads: raftctl check shows which peers are unreachable, or have "
+                + "a full or hanging disk")
     }
 
     static var storeResumed: LogLine {
