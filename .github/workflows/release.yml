@@ -60,8 +60,9 @@ jobs:
           merge-multiple: true
       - name: Write the lessons as web pages that open offline
         run: |
-          tar -xzf files/raft-*-linux-x86_64.tar.gz
-          raft-*-linux-x86_64/raftsim --stories raft-lessons
+          mkdir programs
+          tar -xzf files/raft-*-linux-x86_64.tar.gz -C programs --strip-components 1
+          programs/raftsim --stories raft-lessons
           zip -qr "files/raft-${GITHUB_REF_NAME#v}-lessons.zip" raft-lessons
       - name: Publish the files, with the newest part of the changelog
         env:

@@ -115,7 +115,11 @@ final class PlaygroundCluster {
             if try peer.detectExit() { recordFault(of: peer) }
             if let reply = replies.last(where: { $0.report.id == peer.id }) {
                 observations[peer.id, default: Observations()].lastHeard = .now
-                if poller.isUpToDate(reply) { recordIfNew(reply.report, of: peer) }
+                // On an overloaded machine, a busy peer's replies may always be outdated.
+                let age = Instant.now - observations[peer.id, default: Observations()].lastRecorded
+                if poller.isUpToDate(reply) || age >= Self.silenceTimeout {
+                    recordIfNew(reply.report, of: peer)
+                }
             } else {
                 recordIfSilent(peer)
             }

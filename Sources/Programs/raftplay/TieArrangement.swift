@@ -135,10 +135,13 @@ struct TieArrangement {
     /// Returns whether a request for a vote can no longer break the tie.
     ///
     /// Delivering two requests in the right order is not enough, because a peer may read them from
-    /// different sockets. So the rival's request waits until the voter has replied.
+    /// different sockets. So all other requests wait until each voter has replied to its own
+    /// candidate. An earlier refusal could also make a candidate give up before it has its votes.
     private func mayArrive(_ request: PeerDatagram) -> Bool {
-        supporters(of: request.sender).contains(request.receiver)
-            || candidates.contains(request.receiver) || replies[request.receiver] != nil
+        if supporters(of: request.sender).contains(request.receiver) { return true }
+        let voters = candidates.flatMap { supporters(of: $0).dropFirst() }
+        return voters.allSatisfy { replies[$0] != nil }
+            && (voters + candidates).contains(request.receiver)
     }
 
     private mutating func countVote(of voter: NodeID, for candidate: NodeID, isGranted: Bool) {

@@ -94,11 +94,20 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
     viewer.screenshot("healed")
 
 
+def arrange_tie(viewer):
+    """Presses Split vote, and returns the term before the tie. On an overloaded machine, the playground may give up."""
+    for _ in range(2):
+        old, old_term = viewer.agreed_leader()
+        click_when_enabled(viewer, "Split vote")
+        viewer.reads("#passage", f"is arranging a tie. It has cut off peer {old}")
+        viewer.screenshot("tie-arranging")
+        if viewer.reads("#passage", "(has arranged)|could not arrange")[1]:
+            return old_term
+    raise AssertionError("the playground has given up twice")
+
+
 def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer):
-    old, old_term = viewer.agreed_leader()
-    click_when_enabled(viewer, "Split vote")
-    viewer.reads("#passage", f"is arranging a tie. It has cut off peer {old}")
-    viewer.screenshot("tie-arranging")
+    old_term = arrange_tie(viewer)
     viewer.reads("#passage", f"has arranged a tie: .* in term {old_term + 1}, .* Press Replay this election")
     check(viewer.agreed_leader()[1] > old_term + 1, "the tied term has no leader, and the old leader is back")
     viewer.screenshot("tied", after=0)
