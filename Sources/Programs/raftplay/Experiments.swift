@@ -157,7 +157,7 @@ final class Experiments {
         guard let faults = faultsOfSplitVote, let tie = cluster.relay.tie else { return }
         let isDisturbed = faults != cluster.peers.map(\.fault)
         guard hasNewLeader || isDisturbed || tie.phase == .abandoned else { return }
-        if isDisturbed { cluster.relay.tie = nil } else { cluster.relay.tie?.abandon() }
+        cluster.relay.tie?.abandon(isDisturbed: isDisturbed)
         faultsOfSplitVote = nil
         for peer in cluster.peers where peer.id == tie.oldLeader && peer.fault == .cutOff {
             try cluster.setFault(nil, of: peer)

@@ -19,7 +19,13 @@ import RaftPOSIX
 struct TieArrangement {
     /// The raw values appear in the records that the page reads.
     enum Phase: String {
-        case holdingPreVotes, holdingRequests, countingVotes, tied, abandoned
+        case holdingPreVotes, holdingRequests, countingVotes, tied
+
+        /// The peers have not done what was expected, or not in time.
+        case abandoned
+
+        /// A peer's fault has changed.
+        case disturbed
     }
 
     /// How long the arrangement may take, which is more than two election timeouts.
@@ -61,11 +67,11 @@ struct TieArrangement {
         giveUpTime = .now + Self.timeout
     }
 
-    var isInProgress: Bool { phase != .tied && phase != .abandoned }
+    var isInProgress: Bool { ![.tied, .abandoned, .disturbed].contains(phase) }
 
     /// Stops interfering, and drops the held datagrams, which their senders will repeat.
-    mutating func abandon() {
-        if isInProgress { phase = .abandoned }
+    mutating func abandon(isDisturbed: Bool = false) {
+        if isInProgress { phase = isDisturbed ? .disturbed : .abandoned }
     }
 
     /// The peers that are meant to vote for a candidate, beginning with the candidate itself.
@@ -80,7 +86,7 @@ struct TieArrangement {
 
     /// Takes a datagram that would arrive, and returns the datagrams to deliver or to drop now.
     mutating func intercept(_ datagram: PeerDatagram) -> [PeerDatagram] {
-        guard isInProgress else { return [datagram] }
+        guard isInProgress else { return [wouldBreakTie(datagram) ? datagram.dropped : datagram] }
         switch datagram.message {
         case .requestVote(let request) where request.isPreVote:
             return [interceptPreVoteRequest(datagram)]
@@ -99,6 +105,14 @@ struct TieArrangement {
         default: break
         }
         return [datagram]
+    }
+
+    /// Returns whether a datagram is a late request to the voter that is meant to get none.
+    private func wouldBreakTie(_ datagram: PeerDatagram) -> Bool {
+        guard phase == .tied, case .requestVote(let request) = datagram.message else {
+            return false
+        }
+        return !request.isPreVote && request.term == term && !mayArrive(datagram)
     }
 
     /// Keeps everyone but the rival from making a candidate withdraw.
@@ -163,7 +177,7 @@ struct TieArrangement {
         case .holdingPreVotes: return releasePreVotes()
         case .holdingRequests: return releaseRequests()
         case .countingVotes: return takeHeldDatagrams(where: mayArrive)
-        case .tied, .abandoned: return takeHeldDatagrams().map(\.dropped)
+        case .tied, .abandoned, .disturbed: return takeHeldDatagrams().map(\.dropped)
         }
     }
 

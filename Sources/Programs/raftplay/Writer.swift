@@ -27,6 +27,9 @@ final class Writer {
         /// The peers on which another entry has taken the place of this one.
         var replacedOn: [NodeID] = []
 
+        /// Whether the same leader has appended a later write, which shares this one's loss.
+        var isFollowed = false
+
         var fate = Fate.open
 
         /// Whether the receiver has replied that the write has succeeded.
@@ -95,12 +98,18 @@ final class Writer {
             writes[index].isConfirmed = true
             writes[index].fate = .committed
         }
-        for index in writes.indices { writes[index].follow(in: logs, of: peers.map(\.id)) }
+        for index in writes.indices {
+            writes[index].update(from: logs, of: peers.map(\.id))
+            guard let term = writes[index].position?.term else { continue }
+            if writes[(index + 1)...].contains(where: { $0.position?.term == term }) {
+                writes[index].isFollowed = true
+            }
+        }
     }
 }
 
 extension Writer.Write {
-    fileprivate mutating func follow(in logs: ObservedLogs, of peers: [NodeID]) {
+    fileprivate mutating func update(from logs: ObservedLogs, of peers: [NodeID]) {
         position = position ?? logs.position(of: .write(number))
         guard let position else { return }
         let formerHolders = holders + replacedOn
@@ -122,6 +131,7 @@ extension Writer.Write {
             json.write(position?.term.number, "term")
             json.write(holders.map(\.number), "holders")
             json.write(replacedOn.map(\.number), "replacedOn")
+            json.write(isFollowed, "isFollowed")
             json.write(fate.rawValue, "fate")
             json.write(isConfirmed, "isConfirmed")
         }

@@ -60,6 +60,7 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     uncommitted = [f"entry 1, term {term}, not committed"]
     check(step("adds it to its log") == [uncommitted if peer == leader else [] for peer in viewer.peers], "it arrives")
     check(step("which is a majority").count(uncommitted) > len(viewer.peers) / 2, "a majority has it, uncommitted")
+    check(step("is committed")[leader - 1] == [f"entry 1, term {term}, committed"], "the leader commits it")
 
 
 def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
@@ -94,22 +95,22 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
     viewer.screenshot("healed")
 
 
-def arrange_tie(viewer):
+def arrange_tie(viewer, down):
     """Presses Split vote, and returns the term before the tie. On an overloaded machine, the playground may give up."""
     for _ in range(2):
-        old, old_term = viewer.agreed_leader()
+        old, old_term = viewer.agreed_leader(without=down)
         click_when_enabled(viewer, "Split vote")
         viewer.reads("#passage", f"is arranging a tie. It has cut off peer {old}")
-        viewer.screenshot("tie-arranging")
+        viewer.screenshot("tie-arranging", after=1)
         if viewer.reads("#passage", "(has arranged)|could not arrange")[1]:
             return old_term
     raise AssertionError("the playground has given up twice")
 
 
-def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer):
-    old_term = arrange_tie(viewer)
+def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer, down=None):
+    old_term = arrange_tie(viewer, down)
     viewer.reads("#passage", f"has arranged a tie: .* in term {old_term + 1}, .* Press Replay this election")
-    check(viewer.agreed_leader()[1] > old_term + 1, "the tied term has no leader, and the old leader is back")
+    check(viewer.agreed_leader(without=down)[1] > old_term + 1, "the tied term has no leader, and the old leader is back")
     viewer.screenshot("tied", after=0)
 
     viewer.click("Replay this election")
@@ -119,7 +120,8 @@ def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer):
     candidates = {call["from"] for call in calls if call.get("args", {}).get("term") == old_term + 1}
     votes = collections.Counter(call["to"] for call in calls
                                 if call.get("reply", {}).get("voteGranted") and call["reply"]["term"] == old_term + 1)
-    check([1 + votes[peer] for peer in candidates] == [len(viewer.peers) // 2] * 2, f"{candidates} have got {votes}")
+    followers = len(viewer.peers) - 1 - (down is not None)
+    check([1 + votes[peer] for peer in candidates] == [followers // 2] * 2, f"{candidates} have got {votes}")
     position = next(position for position, (text, _) in enumerate(steps) if "has arranged a tie" in text)
     viewer.browser.run(f"player.story.goTo({position}, false)")
     viewer.screenshot("tie-replay", after=0.3)
@@ -146,6 +148,24 @@ def a_peer_with_an_old_log_is_refused_in_the_pre_vote(viewer):
     viewer.reads("#passage", f"Peer {new_leader} has begun term {term} with entry {before + 2}, which is empty")
     viewer.screenshot("own-entry", after=0)
     viewer.click(f"Restore peer {leader}")
+
+
+def an_odd_voter_does_not_break_the_tie(viewer):
+    if len(viewer.peers) == 5:
+        leader, _ = viewer.agreed_leader()
+        down = next(peer for peer in viewer.peers if peer != leader)
+        viewer.click(f"Power off peer {down}")
+        a_split_vote_is_a_real_tie_and_can_be_replayed(viewer, down)
+        viewer.click(f"Restore peer {down}")
+
+
+def a_small_window_covers_no_button(viewer):
+    viewer.browser.resize(800, 600)
+    viewer.screenshot("small")
+    viewer.browser.wait("""[...document.querySelectorAll(".peer-state")].every((one) => (
+        one.scrollHeight <= one.clientHeight && one.scrollWidth <= one.clientWidth))""")
+    viewer.browser.resize(1280, 720)
+    viewer.browser.wait("document.documentElement.scrollHeight === 720")
 
 
 def the_rows_stay_short_after_many_writes(viewer):
@@ -181,4 +201,5 @@ if __name__ == "__main__":
     run_with_three_and_five_peers(
         a_write_arrives_reaches_a_majority_and_is_committed, the_minoritys_write_is_never_confirmed_and_is_replaced,
         a_split_vote_is_a_real_tie_and_can_be_replayed, a_peer_with_an_old_log_is_refused_in_the_pre_vote,
+        an_odd_voter_does_not_break_the_tie, a_small_window_covers_no_button,
         the_rows_stay_short_after_many_writes, a_button_that_cannot_work_is_disabled_and_says_why)

@@ -20,9 +20,6 @@ from cluster import check, wait  # isort: skip
 SEED = int(os.environ.get("RAFT_SEED", "1"))
 PRESSES = int(os.environ.get("RAFT_PRESSES", "30"))
 
-# The slow motion of a write shows the past, and experiments.py tests it.
-SLOW_MOTION = ("writeAppended", "writeReplicated")
-
 
 def choose_button(generator, truth):
     """A random button. Repairs become likelier with each fault, so that the cluster often has a majority."""
@@ -43,6 +40,9 @@ def read_page_after(viewer, truth):
         const {{ playground }} = player;
         const isNew = (id) => playground.records.some(({{ peer, at }}) => peer === id && at > {truth.time} + 1e5);
         if (!playground.settings.peers.every(isNew)) return null;
+        // The slow motion of a write shows the past, and experiments.py tests it.
+        playground.loadLive();
+        playground.slowMotion.stop();
         playground.tick();
         playground.showPanels();
         return {{ facts: playground.shownFacts, text: page.passage.textContent, headline: page.title.textContent,
@@ -57,7 +57,7 @@ def compare(viewer, history):
     shown = read_page_after(viewer, before)
     truth = Truth(viewer.play, len(viewer.peers), history)
     facts = shown.get("facts")
-    if not truth.is_same_as(before) or not facts or facts["kind"] in SLOW_MOTION:
+    if not truth.is_same_as(before) or not facts:
         return None
     evidence = f"the page shows {shown}, but the peers have {truth}"
     check(truth.agrees_with(facts), f"a false sentence: {evidence}")
@@ -82,6 +82,11 @@ def check_replay(viewer, history):
     voters = {step["from"] for step in steps if step.get("to") == win["peer"] and not step.get("loss")
               and step.get("reply", {}).get("voteGranted") and step["reply"]["term"] == win["term"]}
     check(len(voters) + 1 > len(viewer.peers) / 2, f"the replay shows only the votes of {voters}: {steps}")
+    for tie in (step["facts"] for step in steps if step.get("facts", {}).get("kind") == "tied"):
+        votes = {(step["to"], step["from"]) for step in steps if step.get("reply", {}).get("voteGranted")
+                 and step["reply"]["term"] == tie["term"] and not step["reply"].get("preVote")}
+        counts = [1 + sum(receiver == peer for receiver, _ in votes) for peer in tie["candidates"]]
+        check(counts == [tie["votes"]] * 2, f"{tie}, but the votes are {votes}")
     check(history.leaders.get(win["term"], win["peer"]) == win["peer"], f"{win}, but {history.leaders}")
     check(not any(re.search("undefined|null|NaN", step["text"]) for step in steps), steps)
     viewer.click("Back to live")

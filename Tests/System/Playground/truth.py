@@ -199,8 +199,13 @@ def write_committed(truth, index, term, **_):
     return len(holders) > truth.size / 2 and truth.history.committed_terms.get(index, term) == term
 
 
+def write_lost(truth, **write):
+    return truth.is_uncommitted(write) and max(truth.history.leaders) > write["term"]
+
+
 def write_uncommitted(truth, **write):
-    return truth.is_uncommitted(write) and all(
+    is_superseded = any(state["commitIndex"] >= write["index"] for state in truth.states.values())
+    return truth.is_uncommitted(write) and not is_superseded and all(
         truth.may_hold(peer, write["index"], write["term"]) for peer in write["holders"])
 
 
@@ -214,19 +219,21 @@ def split_begun(truth, minority, minorityWrite, **_):
             and minorityWrite["receiver"] in minority and truth.is_uncommitted(minorityWrite))
 
 
-def split_committed(truth, majorityWrite, **facts):
+def split_committed(truth, majorityWrite, isStillLeader, **facts):
     return (split_begun(truth, **facts) and majorityWrite["receiver"] not in truth.minority
-            and write_committed(truth, **majorityWrite))
+            and write_committed(truth, **majorityWrite) and (not isStillLeader or truth.leads(majorityWrite["receiver"])))
 
 
 CHECKS = {
     "calm": calm, "noLeader": no_leader, "nobodyAnswers": nobody_answers,
     "leaderWithoutMajority": leader_without_majority, "noMajority": no_majority,
-    "followerFault": follower_fault, "leaderFault": leader_fault, "restarted": restarted,
+    "followerFault": follower_fault, "oldLeaderFault": follower_fault,
+    "leaderFault": leader_fault, "restarted": restarted,
     "missedElection": missed_election, "missedNoElection": missed_no_election, "resumed": resumed,
     "elected": elected, "gotMajority": elected, "ownEntry": own_entry, "oldLog": old_log,
     "deposed": stepped_down, "gaveUp": stepped_down, "handedOver": stepped_down, "leaseLost": lease_lost,
     "arrangingTie": arranging_tie, "tied": tied, "tieAbandoned": tie_abandoned,
     "writeSent": write_sent, "writeCommitted": write_committed, "writeUncommitted": write_uncommitted,
-    "writeReplaced": write_replaced, "splitBegun": split_begun, "splitCommitted": split_committed,
+    "writeLost": write_lost, "writeReplaced": write_replaced,
+    "splitBegun": split_begun, "splitCommitted": split_committed,
 }

@@ -20,26 +20,29 @@ function termOf({ says }) { return (says.args ?? says.reply).term; }
 function parseDatagrams(records, peers) {
   const requests = new Map();
   const knownEntries = new Map();
-  const lastEntries = new Map();
-  const newWrites = new Set();
+  const logs = new Map();
+  /** For each of the playground's writes, the sequence number of the first datagrams that carry it. */
+  const firstSends = new Map();
   return records.map((record) => {
     for (const entry of record.log?.entries ?? []) knownEntries.set(`${entry.index} ${entry.term}`, entry);
-    if (record.log) lastEntries.set(record.peer ?? record.from, record.log.entries.at(-1));
+    if (record.log) logs.set(record.peer ?? record.from, record.log);
     if (record.datagram === undefined) return record;
     const says = JSON.parse(record.datagram);
     const datagram = {
       at: record.at, text: record.datagram, says, kind: kindOf(says), isDatagram: true,
       from: peers.indexOf(record.from), to: peers.indexOf(record.to),
-      loss: record.loss, wasHeld: record.wasHeld, log: record.log,
+      loss: record.loss, wasHeld: record.wasHeld,
       entries: (says.args?.entries ?? []).map(({ index, term }) => (
         knownEntries.get(`${index} ${term}`) ?? { index, term })),
     };
     if (says.reply) datagram.request = requests.get(`${says.seq} ${record.to} ${record.from}`);
     else requests.set(`${says.seq} ${record.from} ${record.to}`, datagram);
-    // The first datagram with a new entry is the one that reveals a change of the leader's log.
-    if (record.log && datagram.entries.at(-1)?.write) newWrites.add(says.seq);
-    datagram.isNewWrite = newWrites.has(says.seq);
-    datagram.oldLog = oldLogOf(datagram, lastEntries.get(record.from));
+    const write = (datagram.request ?? datagram).entries.at(-1)?.write;
+    if (write && !firstSends.has(write)) firstSends.set(write, says.seq);
+    datagram.isNewWrite = firstSends.get(write) === says.seq;
+    // A report may have revealed the entry first, but the log must change where the arrow is drawn.
+    datagram.log = datagram.isNewWrite ? logs.get(record.from) : record.log;
+    datagram.oldLog = oldLogOf(datagram, logs.get(record.from)?.entries.at(-1));
     return datagram;
   });
 }
@@ -49,9 +52,12 @@ function oldLogOf({ kind, request, says: { reply } }, voter) {
   if (!voter || request?.says.rpc !== "RequestVote" || reply.voteGranted) return undefined;
   const { term, lastLogIndex, lastLogTerm } = request.says.args;
   const isTermRefused = kind === "preVoteReply" ? term <= reply.term : term < reply.term;
-  const isOlder = lastLogTerm < voter.term || (lastLogTerm === voter.term && lastLogIndex < voter.index);
-  return isOlder && !isTermRefused ? { candidate: { index: lastLogIndex, term: lastLogTerm }, voter } : undefined;
+  const candidate = { index: lastLogIndex, term: lastLogTerm };
+  return isOlderEntry(candidate, voter) && !isTermRefused ? { candidate, voter } : undefined;
 }
+
+/** Returns whether a log that ends with one entry is less up to date than a log that ends with another (§5.4.1). */
+function isOlderEntry(one, other) { return one.term === other.term ? one.index < other.index : one.term < other.term; }
 
 /** Sets `isShown` on the datagrams that get an arrow. Details has all of them, but only one of each run of repeats. */
 function markShownDatagrams(items, recording, showsDetails) {

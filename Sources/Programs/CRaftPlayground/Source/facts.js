@@ -26,11 +26,12 @@ function eventFacts(recording, event) {
 function faultFacts(recording, { index, peer: lane, before, after: { fault } }) {
   const peer = recording.peers[lane];
   const { tie } = recording.experiments;
-  if (fault === "cut-off" && tie?.oldLeader === peer && tie.term === before.term + 1 && tie.phase !== "abandoned") {
+  if (fault === "cut-off" && tie?.oldLeader === peer && tie.term === before.term + 1 && !isGivenUp(tie)) {
     return { kind: "arrangingTie", peer };
   }
   const wasLeader = actingLeaderOf(recording.states(index - 1)) === lane;
-  return { kind: wasLeader ? "leaderFault" : "followerFault", peer, fault, term: before.term };
+  const kind = wasLeader ? "leaderFault" : before.role === "leader" ? "oldLeaderFault" : "followerFault";
+  return { kind, peer, fault, term: before.term, wasInMinority: before.isInMinority };
 }
 
 function restoreFacts(recording, { index, peer: lane, before }) {
@@ -79,7 +80,10 @@ function winFacts(recording, { at, peer: lane, after: { term } }) {
   const candidacy = recording.candidacy(lane, term);
   if (recording.isReplay || !candidacy) return { kind: "gotMajority", ...facts };
   const isNear = (other) => Math.abs(at - other.at) < recording.timeout[1];
-  const refusal = recording.datagrams.findLast((one) => one.oldLog && one.to !== lane && one.at < at && isNear(one));
+  // A peer whose log was as new as the winner's has not lost because of its log.
+  const winnersEntry = recording.logsAt(candidacy.at)[lane].entries.at(-1);
+  const refusal = winnersEntry && recording.datagrams.findLast((one) => (
+    one.oldLog && isOlderEntry(one.oldLog.candidate, winnersEntry) && one.at < at && isNear(one)));
   const expiry = recording.expiredLeases.findLast((one) => (
     isNear(one) && recording.latestState(one.peer).fault === "cut-off" && one.after.term < term));
   return {
@@ -97,7 +101,10 @@ function oldLogFacts({ peers }, { kind, from, to, oldLog }) {
 function writeFacts(write, size) {
   if (write.fate === "committed") return { kind: "writeCommitted", ...write };
   if (write.replacedOn.length) return { kind: "writeReplaced", ...write };
+  if (write.fate === "lost") return { kind: "writeLost", ...write };
   return { kind: write.holders.length ? "writeUncommitted" : "writeSent", ...write, size };
 }
 
 function tieFacts({ term, candidates, votes }) { return { kind: "tied", term, candidates, votes }; }
+
+function isGivenUp({ phase }) { return phase === "abandoned" || phase === "disturbed"; }

@@ -90,8 +90,8 @@ function buildFooter({ hasLessons }) {
     ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
-    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow, and a write is "
-      + "shown in slow motion."),
+    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow and write. "
+      + "The rules are those of the Raft paper."),
     element("span", {}, ...lessons));
 }
 
@@ -104,6 +104,8 @@ function buildHelp() {
   page.help.querySelector(".keys").replaceChildren(...buttons, ...keys);
   page.letters.closest("p").before(...Object.entries(PLAYGROUND_NOTES).map(([subject, text]) => (
     element("p", { class: "note" }, element("b", {}, subject), " ", text))));
+  // Otherwise the focus on Close would scroll a small window to the end of the help.
+  Object.assign(page["help-title"], { tabIndex: -1, autofocus: true });
   // The letter keys of a lesson zoom and fold, which the playground does not offer.
   page.letters.checked = false;
   page.letters.closest("p").hidden = true;

@@ -40,9 +40,10 @@ class LogRow {
 function entryElement(entry, isCommitted, column) {
   const { index, term } = entry;
   const name = `entry ${index}, term ${term}, ${isCommitted ? "committed" : "not committed"}`;
+  const content = element(entry.isEmpty ? "i" : "b", {}, entryName(entry) || "…");
   const item = element("li", { "aria-label": name, "title": name, "class": isCommitted && "committed" },
     element("span", { class: "index" }, `${index}${isCommitted ? " ✓" : ""}`),
-    element("span", { class: "entry-box" }, element(entry.isEmpty ? "i" : "b", {}, entryName(entry) || "…"), `term ${term}`));
+    element("span", { class: "entry-box" }, content, `term ${term}`));
   item.style.gridColumn = column;
   item.style.setProperty("--term-colour", `var(--term-${1 + ((term - 1) % 7)})`);
   return item;
@@ -50,7 +51,7 @@ function entryElement(entry, isCommitted, column) {
 
 function describeLog(lastIndex, commit) {
   if (!lastIndex) return "log: no entries yet";
-  if (commit >= lastIndex) return "log: all committed";
+  if (commit >= lastIndex) return `committed up to entry ${lastIndex}`;
   if (commit + 1 === lastIndex) return `entry ${lastIndex} is not committed`;
   return `not committed: ${commit + 1} to ${lastIndex}`;
 }

@@ -7,6 +7,9 @@
 /** How soon after a heartbeat a report must come to count as showing the timer that the heartbeat has reset. */
 const REPORT_DELAY = 2e5;
 
+/** For how long after its last request a peer counts as asking for pre-votes. It repeats the request every second. */
+const PRE_VOTE_TIME = 1.5e6;
+
 /** For each fault, the cause of its event in a recording, and that of the event that undoes it. */
 const FAULT_CAUSES = {
   "kill": { begin: "killed", end: "started" },
@@ -108,6 +111,9 @@ class ObservedRecording extends Recording {
     } else if (kind === "heartbeatReply" && reply.success && reply.term >= sender.term) {
       const timer = datagram.resetTimer ?? sender.timer;
       this.update(from, at, { role: "follower", term: reply.term, leader: this.peers[to], timer, heardAt: at });
+    } else if (kind === "preVote" && sender.process === "running"
+      && !(at - sender.preVotedAt < PRE_VOTE_TIME / 4)) {
+      this.update(from, at, { preVotedAt: at });
     }
     if (datagram.isShown) {
       const arrives = loss ? undefined : at + FLIGHT_TIME;
@@ -161,6 +167,7 @@ class ObservedRecording extends Recording {
     if (before.fault && before.fault !== "cut-off") return;
     const isNewTerm = changes.term > before.term;
     const after = { ...before, ...(isNewTerm && { vote: null, leader: null, votes: null }), ...changes };
+    if (isNewTerm) after.preVotedAt = undefined;
     after.votes = after.role === "candidate" ? after.votes ?? { granted: [this.peers[peer]], refused: [] } : null;
     if (after.role !== "leader") after.lease = null;
     if (after.role === "leader") after.ledTerm = after.term;
@@ -245,6 +252,10 @@ function reachableFrom(states, peer) {
 }
 
 function reachesMajority(states, peer) { return reachableFrom(states, peer).length > states.length / 2; }
+
+function isAskingForPreVotes({ role, process, preVotedAt, heardAt }, time) {
+  return process === "running" && role === "follower" && time - preVotedAt < PRE_VOTE_TIME && !(heardAt > preVotedAt);
+}
 
 function highestTerm(states) { return Math.max(...states.map(({ term }) => term)); }
 

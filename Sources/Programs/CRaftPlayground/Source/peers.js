@@ -45,6 +45,8 @@ class PeerRow {
       this.showGauge("lease", lease ? 1 : 0, lease ? "holds the lease" : "has no lease");
     } else if (votes) {
       this.showGauge("urgent", votes.granted.length / this.size, `has ${votes.granted.length} of ${this.size} votes`);
+    } else if (isAskingForPreVotes(state, time)) {
+      this.showGauge("urgent", remaining / this.longestTimeout, "asks for pre-votes");
     } else if (isRunning && timer !== null) {
       const countdown = `times out ${isFirst ? "first, " : ""}in ${(remaining / 1e6).toFixed(1)} s`;
       const text = remaining > 0 ? countdown : "has timed out";

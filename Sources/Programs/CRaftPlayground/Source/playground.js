@@ -142,6 +142,7 @@ class Playground {
       player.drawing.refresh();
       player.catchUp(passed);
     } else {
+      this.slowMotion.stop();
       this.showPanels();
     }
   }

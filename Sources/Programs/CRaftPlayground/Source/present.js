@@ -12,13 +12,13 @@ const RESULT_TIME = { whileCutOff: 6e6, whenRestored: 2e6, byOwnEntry: 7e6 };
 /** Returns the facts that explain the present moment best. */
 function presentFacts(recording) {
   const { latestStates: states, experiments: { split, tie } } = recording;
-  if (tie && tie.phase !== "tied" && tie.phase !== "abandoned") return { kind: "arrangingTie", peer: tie.oldLeader };
+  if (tie && tie.phase !== "tied" && !isGivenUp(tie)) return { kind: "arrangingTie", peer: tie.oldLeader };
   if (!states.some((_, peer) => reachesMajority(states, peer))) return lostMajorityFacts(recording);
   const experiment = latestExperiment(recording);
   const faultTime = viewersFaults(recording).at(-1)?.at ?? -Infinity;
   if (experiment.at > faultTime) return experiment.facts;
   const isSplit = split?.isHealed === false;
-  if (isSplit && recording.end - faultTime > EXPLANATION_TIME) return splitFacts(recording);
+  if (isSplit && recording.end - faultTime > EXPLANATION_TIME / 2) return splitFacts(recording);
   return recentEventFacts(recording) ?? (isSplit ? splitFacts(recording) : calmFacts(recording));
 }
 
@@ -43,18 +43,19 @@ function lostMajorityFacts({ peers, latestStates: states, transfers }) {
 
 // Experiments ---------------------------------------------------------------------------------------------------------
 
-/** Returns the `facts` of the latest experiment, and when it began (`at`), which is -Infinity if that was long ago. */
+/** Returns the `facts` of the experiment that has last taken a step, and the time of that step (`at`), which is
+    -Infinity if it was long ago. */
 function latestExperiment(recording) {
   const { experiments, experiments: { write, split, tie } } = recording;
+  const stepOfWrite = (one) => `${one?.number} ${one?.replacedOn.length}`;
+  const stepOfSplit = (one) => `${stepOfWrite(one?.minorityWrite)} ${one?.majorityWrite?.fate} ${one?.isHealed}`;
   const candidates = [
     { at: -Infinity },
-    write && !isPartOfSplit(experiments)
-      && { at: recording.lastChange((one) => one.write?.number), facts: writeFacts(write, recording.peers.length) },
-    split && {
-      at: recording.lastChange((one) => `${one.split?.minorityWrite.number} ${one.split?.isHealed}`),
-      facts: splitFacts(recording),
+    split && { at: recording.lastChange((one) => stepOfSplit(one.split)), facts: splitFacts(recording) },
+    write && !isPartOfSplit(experiments) && {
+      at: recording.lastChange((one) => stepOfWrite(one.write)), facts: writeFacts(write, recording.peers.length),
     },
-    tie && {
+    tie && tie.phase !== "disturbed" && {
       at: recording.lastChange((one) => `${one.tie?.term} ${one.tie?.phase}`), facts: tieResultFacts(recording),
     },
   ];
@@ -66,11 +67,17 @@ function isPartOfSplit({ write, split }) {
   return [split?.minorityWrite.number, split?.majorityWrite?.number].includes(write.number);
 }
 
-function splitFacts({ peers, experiments: { split: { minority, isHealed, minorityWrite, majorityWrite } } }) {
+function splitFacts(recording) {
+  const { peers, experiments: { split: { minority, isHealed, minorityWrite, majorityWrite } } } = recording;
   const size = peers.length;
   if (isHealed) return { ...writeFacts(minorityWrite, size), isAfterHealing: true };
-  if (majorityWrite?.fate === "committed") return { kind: "splitCommitted", minority, minorityWrite, majorityWrite };
-  return { kind: "splitBegun", minority, minorityWrite, size };
+  if (majorityWrite?.fate !== "committed") return { kind: "splitBegun", minority, minorityWrite, size };
+  const leader = peers.indexOf(majorityWrite.receiver);
+  return {
+    kind: "splitCommitted", minority, minorityWrite, majorityWrite,
+    isStillLeader: actingLeaderOf(recording.latestStates) === leader,
+    hasEmptyEntry: Boolean(emptyEntryOf(recording, leader, majorityWrite.term)),
+  };
 }
 
 function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
@@ -80,10 +87,10 @@ function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
   return { ...tieFacts(tie), ...(newTerm > tie.term && { winner: peers[leader], newTerm }) };
 }
 
-/** Returns the minority's write if it was replaced a short while ago, or else `undefined`. */
+/** Returns the write of the latest experiment if its entry has been replaced, or else `undefined`. */
 function replacedWrite(recording) {
-  const age = recording.end - recording.lastChange(({ split }) => split?.minorityWrite.replacedOn.length);
-  return age < EXPLANATION_TIME ? recording.experiments.split?.minorityWrite : undefined;
+  const { facts } = latestExperiment(recording);
+  return facts?.kind === "writeReplaced" ? facts : undefined;
 }
 
 // Faults and elections ------------------------------------------------------------------------------------------------
@@ -101,8 +108,8 @@ function viewersFaults(recording) {
 function recentEventFacts(recording) {
   const leader = actingLeaderOf(recording.latestStates);
   // The first election needs no explanation, because the viewer has not done anything yet.
-  const win = recording.transitions("leadershipWon").findLast(({ peer, after: { term } }) => (
-    peer === leader && term === recording.latestState(peer).term && term > 1));
+  const win = recording.transitions("leadershipWon").slice(recording.begin < 1e6 ? 1 : 0)
+    .findLast(({ peer, after: { term } }) => peer === leader && term === recording.latestState(peer).term && term > 1);
   const isSoonAfterWin = ({ at }, duration) => at >= win?.at && at < win.at + duration;
   // Without a leader, what has happened to a follower is beside the point.
   const faults = lastingFaultEvents(recording).filter((event) => (leader < 0 ? event.before.role === "leader"
@@ -121,8 +128,9 @@ function recentEventFacts(recording) {
 
 /** Returns each peer's last fault or repair, unless a later election has outdated it. */
 function lastingFaultEvents(recording) {
-  const { faultEvents, peers, latestStates } = recording;
-  return peers.map((_, peer) => faultEvents.findLast((event) => event.peer === peer)).filter((event) => (
+  const { peers, latestStates } = recording;
+  const faults = viewersFaults(recording);
+  return peers.map((_, peer) => faults.findLast((event) => event.peer === peer)).filter((event) => (
     event && event.after.fault === latestStates[event.peer].fault
     && (!isHealthy(event.after) || highestTerm(recording.states(event.index)) === highestTerm(latestStates))));
 }
@@ -138,6 +146,10 @@ function lastingEndings(recording) {
 
 /** Returns the facts of the empty entry with which a leader has begun its term, or `undefined` if it has none. */
 function ownEntryFacts(recording, { peer, after: { term } }) {
-  const entry = recording.logsAt(Infinity)[peer].entries.find((one) => one.isEmpty && one.term === term);
+  const entry = emptyEntryOf(recording, peer, term);
   return entry && { kind: "ownEntry", peer: recording.peers[peer], index: entry.index, term };
+}
+
+function emptyEntryOf(recording, peer, term) {
+  return recording.logsAt(Infinity)[peer].entries.find((entry) => entry.isEmpty && entry.term === term);
 }

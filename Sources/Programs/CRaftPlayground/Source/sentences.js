@@ -14,14 +14,14 @@ function majorityOf(size) { return Math.floor(size / 2) + 1; }
 
 const CLUSTER_SENTENCES = {
   calm: ({ peer }) => explanation(`Peer ${peer} sends a heartbeat every second. Each one resets a follower’s election `
-    + "timer to a random time, so that two followers rarely time out together and split the vote. Break the leader, "
-    + "or press Write.", "randomTimeouts"),
+    + "timer to a random time, so that two followers rarely time out together and split the vote. Power off the "
+    + "leader, or press Write.", "randomTimeouts"),
   noLeader: () => explanation("There is no leader. The first follower whose random election timer runs out will ask "
     + "for votes.", "timeout"),
   nobodyAnswers: ({ size }) => explanation(`No peer is running, and a leader needs ${majorityOf(size)} of ${size} `
     + `votes. Restore ${majorityOf(size)} peers.`, "majority"),
-  leaderWithoutMajority: ({ peer, size }) => explanation(`Peer ${peer} can no longer reach a majority `
-    + `(${majorityOf(size)} of ${size} peers), so it cannot renew its lease and will step down.`, "stepDown"),
+  leaderWithoutMajority: ({ peer, size }) => explanation(`Peer ${peer} can no longer reach a majority. `
+    + `Without ${majorityOf(size)} of ${size} peers, it cannot renew its lease and will step down.`, "stepDown"),
   noMajority: ({ size, reachable, term, wasRaisedByGuard }) => {
     const limit = reachable > 1 ? `only ${reachable} peers can reach each other` : "no peer can reach another";
     const opening = `A leader needs a majority of ${majorityOf(size)} votes, but ${limit}.`;
@@ -48,8 +48,14 @@ function repairWords(fault) { return fault === "cut-off" ? "is connected again" 
 const FAULT_SENTENCES = {
   followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${faultWords(fault)}. It was not the leader, and the `
     + "cluster works as long as a majority of its peers can reach each other.", "majority"),
-  leaderFault: ({ peer, fault }) => {
+  oldLeaderFault: ({ peer, fault, term }) => explanation(`Peer ${peer} ${faultWords(fault)}. It had led term ${term}, `
+    + "but could no longer act as the leader, so the others do not depend on it.", "majority"),
+  leaderFault: ({ peer, fault, wasInMinority }) => {
     const opening = `Peer ${peer}, the leader, ${faultWords(fault)}.`;
+    if (wasInMinority) {
+      return explanation(`${opening} The majority cannot notice that across the split, and its random timers run down.`,
+        "timeout");
+    }
     if (fault === "kill") {
       return explanation(`${opening} Its guard, a small companion process, survives and sees that at once.`,
         "timeoutNow");
@@ -150,8 +156,8 @@ const WRITE_SENTENCES = {
   writeAppended: ({ number, receiver, index }) => explanation(`A client writes x=${number}. Peer ${receiver}, the `
     + `leader, adds it to its log as entry ${index}, and sends the entry to the followers.`, "command"),
   writeReplicated: ({ index, holders, size }) => explanation(`Entry ${index} has reached ${holders.length} of `
-    + `${size} peers, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. Each follower that has `
-    + "saved it tells the leader so.", "append"),
+    + `${size} peers, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. The leader does not know `
+    + "that yet, so it waits for the followers’ replies before it commits the entry.", "append"),
   writeCommitted: ({ number, index, isConfirmed, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A `
     + `majority has saved x=${number}, so entry ${index} is committed. ${isConfirmed
       ? "Only now was the client told of success. The followers learn of the commit from the next heartbeat."
@@ -159,16 +165,24 @@ const WRITE_SENTENCES = {
   writeUncommitted: ({ number, index, holders, size, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}`
     + `The write x=${number} is entry ${index} on ${peerNames(holders)}, but is not committed. That needs a leader and `
     + `${majorityOf(size)} of ${size} peers, so its client has not been told of success.`, "commit"),
-  writeReplaced: ({ number, index, replacedOn, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}On `
-    + `${peerNames(replacedOn)}, a later leader’s entry ${index} has replaced x=${number}. That write was never `
-    + "committed, and its client was never told of success, so no promise is broken.", "conflict"),
+  writeLost: ({ number, index, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A later leader has `
+    + `committed a different entry ${index}, so x=${number} will be replaced wherever it still is. Its client was `
+    + "never told of success.", "conflict"),
+  writeReplaced: ({ number, index, replacedOn, isFollowed, isAfterHealing }) => {
+    const rest = isFollowed ? " and the writes after it. They were never committed, and their clients were"
+      : ". That write was never committed, and its client was";
+    return explanation(`${healedWords(isAfterHealing)}On ${peerNames(replacedOn)}, a later leader’s entry ${index} has `
+      + `replaced x=${number}${rest} never told of success, so no promise is broken.`, "conflict");
+  },
   splitBegun: ({ minority, minorityWrite: { number, receiver }, size }) => explanation("The network is split, and a "
     + `client has sent x=${number} to peer ${receiver}. Its side has only ${minority.length} of ${size} peers, so the `
     + "entry cannot be committed, and the client is not told of success.", "commit"),
-  splitCommitted: ({ minorityWrite, majorityWrite }) => explanation(`The majority has elected peer `
-    + `${majorityWrite.receiver}, and has committed x=${majorityWrite.number}. In the minority, `
-    + `x=${minorityWrite.number} is not committed, and its client was never told of success. Now heal the network.`,
-  "commit"),
+  splitCommitted: ({ minorityWrite, majorityWrite: { receiver, number }, isStillLeader, hasEmptyEntry }) => {
+    const emptyEntry = hasEmptyEntry ? " began its term with an empty entry and" : "";
+    const election = isStillLeader ? ` has elected peer ${receiver}, which${emptyEntry}` : "";
+    return explanation(`The majority${election} has committed x=${number}. In the minority, x=${minorityWrite.number} `
+      + "is not committed, and its client was never told of success. Now heal the network.", "commit");
+  },
 };
 
 const SENTENCES = { ...CLUSTER_SENTENCES, ...FAULT_SENTENCES, ...ELECTION_SENTENCES, ...WRITE_SENTENCES };

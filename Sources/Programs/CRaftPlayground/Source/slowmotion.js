@@ -3,11 +3,14 @@
    A write is committed within a few milliseconds. The cluster is not slowed down. Instead the cursor takes its time to
    cross the write's arrows, and the logs and the sentence wait with it. Afterwards the cursor catches up. */
 
-/** How long the cursor takes to cross the write's arrows, and then again to cross the replies, in milliseconds. */
-const SLOW_STEP = 1500;
+/** How long each step of a write is shown, in milliseconds. */
+const SLOW_STEP = 1400;
 
 /** The most that one frame advances the slow motion, in milliseconds, so that a slow browser skips no step. */
 const LONGEST_FRAME = 150;
+
+/** How old a write may be when its slow motion starts, in microseconds. */
+const LATEST_START = 3e6;
 
 class SlowMotion {
   constructor(recording) {
@@ -15,7 +18,7 @@ class SlowMotion {
     /** The write that is being shown, or `undefined`. */
     this.write = undefined;
     this.lastNumber = undefined;
-    /** How many of the two steps are over, as a fraction. */
+    /** How many steps are over, with a fraction for the current one. */
     this.progress = 0;
   }
 
@@ -23,48 +26,50 @@ class SlowMotion {
   update() {
     const { recording, recording: { experiments } } = this;
     const { write } = experiments;
-    if (!write?.index || write.number === this.lastNumber) return;
-    this.lastNumber = write.number;
-    const age = recording.end - recording.lastChange((one) => one.write?.number);
-    this.write = age < 2 * SLOW_STEP * 1000 && !isPartOfSplit(experiments) ? write : undefined;
-    this.progress = 0;
+    if (!write?.index || isPartOfSplit(experiments)) return;
+    if (write.number !== this.lastNumber) {
+      this.lastNumber = write.number;
+      this.progress = 0;
+      this.write = recording.end - recording.lastChange((one) => one.write?.number) < LATEST_START ? write : undefined;
+    }
+    this.write &&= write;
   }
 
   stop() { this.write = undefined; }
 
-  /** The first arrow of the write, and that of the reply which completes a majority, or else of the last reply. */
-  get arrows() {
-    if (!this.write) return [];
-    const { recording: { datagrams, majority }, write: { number, index, term } } = this;
+  /** The records of the steps so far: the write's first arrow, the reply that completes a majority (or else the last
+      reply), and the leader's commit. */
+  get steps() {
+    const { recording: { datagrams, majority, logRecords, peers }, write: { number, receiver, index, term } } = this;
     const request = datagrams.find(({ entries }) => entries.at(-1)?.write === number);
     const replies = datagrams
       .filter(({ says: { reply } }) => reply?.success && reply.term === term && reply.matchIndex >= index)
       .filter((one, _, all) => one === all.find(({ from }) => from === one.from));
-    return request ? [request, replies[majority - 2] ?? replies.at(-1)].filter(Boolean) : [];
+    const commit = this.write.fate === "committed"
+      && logRecords[peers.indexOf(receiver)].find(({ log }) => log.commit >= index);
+    return [request, replies[majority - 2] ?? replies.at(-1), commit];
   }
 
   /** Lets some milliseconds pass, and returns how far the cursor may now go on the axis. */
   advance(passed, scale) {
     this.progress += Math.min(passed, LONGEST_FRAME) / SLOW_STEP;
-    const arrow = this.arrows[Math.floor(this.progress)];
-    if (!arrow) {
+    const step = this.write && this.steps[Math.floor(this.progress)];
+    if (!step) {
       this.stop();
       return Infinity;
     }
-    // The cursor stays strictly inside the arrow, where no other event can be.
+    // The cursor stays strictly inside the step, where no other event can be.
     const share = prefersReducedMotion() ? 0.98 : Math.min(0.98, Math.max(0.02, this.progress % 1));
-    return scale.drawn(arrow.at + share * FLIGHT_TIME);
+    return scale.drawn(step.at + share * FLIGHT_TIME);
   }
 
   /** Returns the facts of the write at the cursor's time, or `undefined` if the slow motion is not running. */
   facts(time) {
-    const { recording } = this;
-    if (!this.write) return undefined;
-    const { number, receiver, index, term } = this.write;
+    const { recording, recording: { peers }, write } = this;
+    if (!write) return undefined;
+    if (this.progress >= 2) return writeFacts(write, peers.length);
     const logs = recording.logsAt(time);
-    const holders = recording.peers.filter((_, peer) => logs[peer].entries.some(({ write }) => write === number));
-    if (!holders.length) return undefined;
-    const kind = holders.length > 1 ? "writeReplicated" : "writeAppended";
-    return { kind, number, receiver, index, term, holders, size: recording.peers.length };
+    const holders = peers.filter((_, peer) => logs[peer].entries.some((entry) => entry.write === write.number));
+    return { ...write, kind: holders.length > 1 ? "writeReplicated" : "writeAppended", holders, size: peers.length };
   }
 }

@@ -156,7 +156,8 @@ class PlaygroundDrawing extends Drawing {
     const length = ({ from, to }) => Math.abs(to - from);
     const longest = copies.reduce((best, other) => (length(other) > length(best) ? other : best));
     // The reason for a refusal matters more than the name of the request, and both would not fit.
-    if (this.captions.some(([other]) => other.oldLog && other.request === datagram)) return;
+    const isRefused = ([other]) => other.oldLog && other.says.seq === datagram.says.seq;
+    if (!datagram.says.reply && this.captions.some(isRefused)) return;
     if (datagram.says.reply || datagram === longest) super.labelDatagram(datagram, ...rest);
   }
 
