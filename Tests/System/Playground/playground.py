@@ -120,10 +120,14 @@ class Playground:
                     states[int(found[1])] = json.loads(client.recv(1200))["reply"]
         return states
 
+    def raftctl_command(self, *arguments):
+        """The printed `raftctl state` command, with other arguments in place of `state`."""
+        return [*shlex.split(self.state_command)[:-1], *arguments]
+
     def raftctl(self, *arguments):
-        """What the playground's raftctl prints."""
-        command = [*shlex.split(self.state_command)[:-1], *arguments]
-        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+        """What such a command prints."""
+        done = subprocess.run(self.raftctl_command(*arguments), stdout=subprocess.PIPE, text=True, check=True)
+        return done.stdout.strip()
 
     def processes(self):
         """The command line and the state letter of each living peer and guard, by process id."""

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from playground import Playground
@@ -170,6 +171,23 @@ def no_peer_outlives_the_playground_not_even_a_frozen_one(programs):
                 check(status == 0 and not any((play.clone / "tmp").iterdir()), f"{ending.name} removes the data")
 
 
+def status_after_repeated_signals(process):
+    while process.poll() is None:
+        process.send_signal(signal.SIGTERM)
+        time.sleep(0.0001)
+    return process.returncode
+
+
+def a_repeated_signal_does_not_change_an_exit_status(programs):
+    with Playground(programs, "3") as play:
+        play.raftctl("put", "x", "1")
+        for command in ["watch", "get x --watch", "serve --listen 127.0.0.1:0"] * 5:
+            with subprocess.Popen(play.raftctl_command(*command.split()), stdout=subprocess.PIPE) as process:
+                process.stdout.readline()
+                check(status_after_repeated_signals(process) == 0, f"raftctl {command}: {process.returncode}")
+        check(status_after_repeated_signals(play.process) == 0, f"the playground: {play.process.returncode}")
+
+
 def a_peer_that_is_killed_from_a_terminal_can_be_restored(programs):
     with Playground(programs, "3") as play:
         os.kill(play.process_of(2)[0], signal.SIGKILL)
@@ -194,6 +212,7 @@ def main():
                  it_prefers_port_7080_and_a_busy_port_option_is_an_error,
                  it_listens_only_on_the_loopback_address, it_serves_the_lessons_once_they_are_generated,
                  no_peer_outlives_the_playground_not_even_a_frozen_one,
+                 a_repeated_signal_does_not_change_an_exit_status,
                  a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_is_refused):
         test(sys.argv[1])
         print(test.__name__.replace("_", " "), flush=True)
