@@ -60,11 +60,13 @@ struct Access {
         let host = request.host ?? ""
         guard !Self.isLoopback(host) else { return }
         guard !allowsAnyIPAddress || Self.ipAddress(host) == nil else { return }
+        // That website can read the refusal, and must not learn this machine's other addresses.
+        let hint = address.isLoopback ? ", which begins with http://\(address)/" : ""
         throw Refusal(
             .misdirectedRequest,
-            "Open the playground at http://\(reachableAddress)/ instead, followed by the # and the "
-                + "token that it has printed. From a cloud workspace or another machine, forward "
-                + "port \(address.port) to your own computer, and open it there as localhost.")
+            "Open the address that the playground has printed\(hint). From a cloud workspace or "
+                + "another machine, forward port \(address.port) to your own computer, and open it "
+                + "there as localhost.")
     }
 
     /// Refuses to show the cluster without the token, if other machines can connect.

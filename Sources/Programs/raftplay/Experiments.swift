@@ -85,7 +85,8 @@ final class Experiments {
                     + "who can elect the next leader. Restore a peer first."
             }
         }
-        return cluster.leader == nil ? "This needs a leader that can be reached." : nil
+        guard cluster.leader == nil else { return nil }
+        return "This needs a leader that can be reached. Wait for an election, or restore a peer."
     }
 
     /// Starts an experiment that has no ``blocker(of:)``.

@@ -31,5 +31,7 @@ struct PeerDatagram {
     var wasHeld = false
 
     /// The peer near which the datagram is lost, or `nil` if it is delivered.
+    ///
+    /// The page reads ``loss`` instead, but other readers of the records may rely on this field.
     var blockedBy: NodeID? { loss.map { $0 == .senderCutOff ? sender : receiver } }
 }

@@ -8,7 +8,8 @@ import RaftPOSIX
 /// of five has led term 1, and has been cut off:
 ///
 /// 1. Every granted pre-vote is held, until two peers would each have a majority of them. Say that
-///    these are peers 2 and 3.
+///    these are peers 2 and 3. One of them withdraws when it hears of the other, and asks again. So
+///    each must have answered the other, and must have got its pre-votes anew since then.
 /// 2. Their pre-votes are released together, so both become candidates in term 2. Their requests for
 ///    votes are held until both have sent them.
 /// 3. Peer 4 gets the request of peer 2 first, and peer 5 that of peer 3. Each candidate then has
@@ -51,7 +52,7 @@ struct TieArrangement {
     ///
     /// A peer that hears of a competing pre-vote may withdraw its own and start again, but only
     /// once. The replies to its first attempt then no longer count.
-    private var haveAnsweredRival: Set<NodeID> = []
+    private var haveAnsweredCompetitor: Set<NodeID> = []
 
     /// For each of those candidates, the sequence number of its latest request since then.
     private var latestRequests: [NodeID: UInt64] = [:]
@@ -69,7 +70,9 @@ struct TieArrangement {
 
     var isInProgress: Bool { ![.tied, .abandoned, .disturbed].contains(phase) }
 
-    /// Stops interfering, and drops the held datagrams, which their senders will repeat.
+    /// Stops interfering.
+    ///
+    /// ``releaseDatagrams(at:)`` then drops the held datagrams, which their senders will repeat.
     mutating func abandon(isDisturbed: Bool = false) {
         if isInProgress { phase = isDisturbed ? .disturbed : .abandoned }
     }
@@ -92,7 +95,7 @@ struct TieArrangement {
             return [interceptPreVoteRequest(datagram)]
         case .requestVoteReply(let reply) where reply.isPreVote && reply.isGranted:
             guard phase == .holdingPreVotes else { return [datagram.dropped] }
-            if isBetweenCandidates(datagram) { haveAnsweredRival.insert(datagram.sender) }
+            if isBetweenCandidates(datagram) { haveAnsweredCompetitor.insert(datagram.sender) }
             return hold(datagram)
         case .requestVoteReply(let reply) where !reply.isPreVote && reply.term == term:
             countVote(of: datagram.sender, for: datagram.receiver, isGranted: reply.isGranted)
@@ -100,6 +103,8 @@ struct TieArrangement {
             guard request.term == term, phase != .holdingPreVotes,
                 candidates.contains(datagram.sender)
             else { return abandon(because: datagram) }
+            // A frozen peer would read the request later.
+            guard followers.contains(datagram.receiver) else { return [datagram.dropped] }
             return phase == .countingVotes && mayArrive(datagram) ? [datagram] : hold(datagram)
         case .appendEntries: return abandon(because: datagram)
         default: break
@@ -115,13 +120,13 @@ struct TieArrangement {
         return !request.isPreVote && request.term == term && !mayArrive(datagram)
     }
 
-    /// Keeps everyone but the rival from making a candidate withdraw.
+    /// Keeps everyone but the other candidate from making a candidate withdraw.
     private mutating func interceptPreVoteRequest(_ request: PeerDatagram) -> PeerDatagram {
         guard candidates.count == 2, candidates.contains(request.receiver) else { return request }
         guard phase == .holdingPreVotes, isBetweenCandidates(request) else {
             return request.dropped
         }
-        if haveAnsweredRival.contains(request.sender) {
+        if haveAnsweredCompetitor.contains(request.sender) {
             latestRequests[request.sender] = request.sequence
         }
         return request

@@ -9,7 +9,7 @@ import RaftWire
 /// time. There are four kinds:
 ///
 /// ```json
-/// {"at":10,"from":1,"to":2,"blockedBy":null,"datagram":"the datagram's text"}
+/// {"at":10,"from":1,"to":2,"blockedBy":2,"datagram":"the datagram's text","loss":"split"}
 /// {"at":11,"peer":2,"fault":null,"log":{…},"report":{"role":"follower","term":1,"timer":3900,…}}
 /// {"at":12,"peer":1,"fault":"kill","log":{…},"lastReport":{"role":"leader","term":1,…}}
 /// {"at":13,"experiments":{…}}

@@ -12,7 +12,7 @@ package struct Authority: Hashable, Sendable {
 extension Authority {
     /// Parses the value of an `Origin` header, such as `http://localhost:7080`.
     ///
-    /// The initializer fails for anything else, including the origin `null`.
+    /// The initializer fails for other schemes, and for the origin `null`.
     package init?(origin: String) {
         guard let scheme = ["http://", "https://"].first(where: origin.hasPrefix),
             let parsed = try? ArraySlice(origin.utf8.dropFirst(scheme.count)).parseAuthority()

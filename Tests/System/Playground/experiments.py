@@ -89,9 +89,9 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
 
     viewer.press("Heal the network")
     viewer.reads("#passage", "entry 2 has replaced x=2. .* its client was never told of success")
+    wait(lambda: viewer.text("#peers").count("x=2 was replaced") == len(minority), "the rows say what was replaced")
     check("conflicts with a new one" in viewer.text("#rule"), viewer.text("#rule"))
     check(list(agreed_log(viewer)) == majority_log and viewer.play.raftctl("get", "x") == "3", "x=2 is gone for good")
-    check(viewer.text("#peers").count("x=2 was replaced") == len(minority), viewer.text("#peers"))
     viewer.screenshot("healed")
 
 
@@ -150,11 +150,11 @@ def a_peer_with_an_old_log_is_refused_in_the_pre_vote(viewer):
     viewer.click(f"Restore peer {leader}")
 
 
-def an_odd_voter_does_not_break_the_tie(viewer):
+def a_frozen_peer_and_an_odd_voter_do_not_break_the_tie(viewer):
     if len(viewer.peers) == 5:
         leader, _ = viewer.agreed_leader()
         down = next(peer for peer in viewer.peers if peer != leader)
-        viewer.click(f"Power off peer {down}")
+        viewer.click(f"Freeze peer {down}")
         a_split_vote_is_a_real_tie_and_can_be_replayed(viewer, down)
         viewer.click(f"Restore peer {down}")
 
@@ -201,5 +201,5 @@ if __name__ == "__main__":
     run_with_three_and_five_peers(
         a_write_arrives_reaches_a_majority_and_is_committed, the_minoritys_write_is_never_confirmed_and_is_replaced,
         a_split_vote_is_a_real_tie_and_can_be_replayed, a_peer_with_an_old_log_is_refused_in_the_pre_vote,
-        an_odd_voter_does_not_break_the_tie, a_small_window_covers_no_button,
+        a_frozen_peer_and_an_odd_voter_do_not_break_the_tie, a_small_window_covers_no_button,
         the_rows_stay_short_after_many_writes, a_button_that_cannot_work_is_disabled_and_says_why)

@@ -61,9 +61,9 @@ function isOlderEntry(one, other) { return one.term === other.term ? one.index <
 
 /** Sets `isShown` on the datagrams that get an arrow. Details has all of them, but only one of each run of repeats. */
 function markShownDatagrams(items, recording, showsDetails) {
-  const candidates = showsDetails ? items.filter(({ isDatagram }) => isDatagram) : mainDatagrams(items, recording);
+  const datagrams = showsDetails ? items.filter(({ isDatagram }) => isDatagram) : mainDatagrams(items, recording);
   const shown = new Map();
-  for (const datagram of candidates) {
+  for (const datagram of datagrams) {
     const key = repetitionKey(datagram, showsDetails);
     const first = shown.get(key);
     if (datagram.at - first?.at < REPEAT_TIME[datagram.says.rpc === "AppendEntries" ? "heartbeat" : "other"]) {
@@ -86,7 +86,7 @@ function repetitionKey({ from, to, kind, says, loss, entries, request, oldLog },
 
 /** Returns the datagrams that matter to a viewer who has not asked for details. */
 function mainDatagrams(items, { peers, heartbeat }) {
-  const states = peers.map(() => ({}));
+  const states = peers.map(() => ({ heardAt: -Infinity }));
   const main = new Set();
   for (const item of items) {
     const { at, from, kind, loss, request, oldLog, says } = item;
@@ -95,14 +95,17 @@ function mainDatagrams(items, { peers, heartbeat }) {
     } else if (!item.isDatagram) {
       states[peers.indexOf(item.peer)].fault = item.fault ?? (item.report ? null : "silent");
     } else if (loss === "tie") {
-      // What the playground drops for a tie is repeated by its sender, and would only crowd the election.
+      // Most of what the playground drops for a tie are repeats. Only the odd voter's requests are held to the end.
+      if (kind === "vote" && item.wasHeld) main.add(item);
     } else if (MAIN_KINDS.has(kind)) {
       main.add(item);
       if (kind === "heartbeatReply") states[from].heardAt = at;
-    } else if (kind === "preVote" ? !reachesMajority(states, from) : main.has(request) && kind === "preVoteReply") {
+    } else if (kind === "preVote") {
       // These pre-votes explain why the term of their sender does not climb.
+      if (!reachesMajority(states, from)) main.add(item);
+    } else if (kind === "preVoteReply" && main.has(request)) {
       main.add(item);
-    } else if (oldLog && !says.reply.isLeader && !(at - states[from].heardAt < 1.5 * heartbeat)) {
+    } else if (oldLog && !says.reply.isLeader && at - states[from].heardAt >= 1.5 * heartbeat) {
       // While a leader is heard, every candidate is refused, whatever its log.
       main.add(request).add(item);
     }

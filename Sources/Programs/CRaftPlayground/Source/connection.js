@@ -3,6 +3,10 @@
 /** How long the server may be silent before the page says so, in milliseconds. It sends something twice a second. */
 const SERVER_TIMEOUT = 3000;
 
+/** After how many milliseconds a silent stream or an unanswered request is given up. A laptop that has slept or has
+    changed its network is never told that its connections are gone. */
+const GIVE_UP_TIME = 15000;
+
 /** The time between two attempts to open the stream, in milliseconds. */
 const RECONNECT_INTERVAL = 500;
 
@@ -36,11 +40,14 @@ class Connection {
 
   /** Sends a request, and returns the `text` of its response, or else the `problem` as a sentence. */
   request(method, path) {
+    // The time runs from the click, so that clicks do not pile up and take effect much later.
+    const signal = AbortSignal.timeout(GIVE_UP_TIME);
     const send = async () => {
-      const response = await fetch(path, { method, headers: this.headers });
+      const response = await fetch(path, { method, headers: this.headers, signal });
       return { [response.ok ? "text" : "problem"]: await response.text() };
     };
-    this.lastRequest = this.lastRequest.then(send).catch(() => ({ problem: UNREACHABLE.text }));
+    this.lastRequest = this.lastRequest.then(send)
+      .catch(() => ({ problem: (signal.aborted ? SLOW : UNREACHABLE).text }));
     return this.lastRequest;
   }
 
@@ -78,7 +85,9 @@ class Connection {
     let isNewStream = true;
     let unfinishedLine = "";
     for (;;) {
+      const timer = setTimeout(() => reader.cancel(), GIVE_UP_TIME);
       const { value } = await reader.read().catch(() => ({}));
+      clearTimeout(timer);
       if (value === undefined) return;
       const lines = (unfinishedLine + decoder.decode(value, { stream: true })).split("\n");
       unfinishedLine = lines.pop();

@@ -30,7 +30,7 @@ function faultFacts(recording, { index, peer: lane, before, after: { fault } }) 
     return { kind: "arrangingTie", peer };
   }
   const wasLeader = actingLeaderOf(recording.states(index - 1)) === lane;
-  const kind = wasLeader ? "leaderFault" : before.role === "leader" ? "oldLeaderFault" : "followerFault";
+  const kind = wasLeader ? "leaderFault" : before.ledTerm === before.term ? "oldLeaderFault" : "followerFault";
   return { kind, peer, fault, term: before.term, wasInMinority: before.isInMinority };
 }
 

@@ -23,7 +23,7 @@ const PLAYGROUND_NOTES = {
   "Random timeouts.": "Each follower draws a new timeout between 3.3 and 5 s at every heartbeat. If all timeouts were "
     + "equal, the followers would become candidates together and split the vote, again and again. Unlike in the "
     + "paper, followers that know that the leader is gone do not wait for these timers. They take turns in a fixed "
-    + "order, about 10 ms apart (election slots). After a tie, a candidate waits for a shorter random time.",
+    + "order, about 10 ms apart (election slots). After a tie, the candidates wait for a new random time.",
 };
 
 /** Creates an element, and makes it known under its id like those of the HTML file. */
@@ -91,7 +91,7 @@ function buildFooter({ hasLessons }) {
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
     element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow and write. "
-      + "The rules are those of the Raft paper."),
+      + "Figure 2 is in the Raft paper."),
     element("span", {}, ...lessons));
 }
 

@@ -1,6 +1,6 @@
 /* A peer's row of log entries. */
 
-/** How many entries a row has room for. */
+/** How many entries a row has room for, as in playground.css. ObservedLogs.swift sends as many. */
 const LOG_COLUMNS = 4;
 
 /** Returns what an entry holds, or an empty string if it comes from a client other than the playground. */

@@ -2,7 +2,7 @@
 
 /** For each fault, the text on its button, what the peer is then, and what the button does. */
 const FAULT_WORDS = {
-  "kill": { button: "Kill", state: "killed", help: "kill -9 the process. Its guard survives, and tells the others." },
+  "kill": { button: "Kill", state: "killed", help: "kill -9 the process. Its guard survives, and tells a follower." },
   "power-off": { button: "Power off", state: "powered off", help: "Kill the process and its guard. Nobody is told." },
   "freeze": { button: "Freeze", state: "frozen", help: "kill -STOP the process, as if it hung." },
   "cut-off": { button: "Cut off", state: "cut off", help: "Drop all its datagrams. The process keeps running." },

@@ -87,7 +87,7 @@ class PlaygroundPlayer extends Player {
     this.pause();
     if (this.story.steps.includes(item)) return this.story.goTo(this.story.steps.indexOf(item), false);
     this.selected = item;
-    return this.redraw();
+    return this.moveTo(this.story.endOf(item), item.isEvent ? item.index : undefined);
   }
 
   draw() {
@@ -130,6 +130,7 @@ class Playground {
     this.tickedAt = now;
     if (document.hidden) return;
     if (!this.records.length) {
+      setWords(page.title, connection.problem?.headline ?? "Connecting…");
       this.showExplanation({ text: connection.problem?.text ?? "" });
       return;
     }
@@ -227,11 +228,10 @@ class Playground {
     this.panel.showFaults(this.settings.peers.map((id) => this.records.findLast(({ peer }) => peer === id) ?? {}));
     this.panel.experiments.show(this.records.findLast(({ experiments }) => experiments)?.experiments);
     const slowFacts = isFollowing ? this.slowMotion.facts(cursor.time) : undefined;
-    const isPresent = isFollowing && !slowFacts;
-    if (isPresent) this.panel.showLogs(recording.logsAt(Infinity), replacedWrite(recording));
-    else this.panel.showLogs(recording.logsAt(cursor.time));
-    this.showHeadline(states);
     this.showExplanation(this.currentExplanation(slowFacts));
+    const logs = recording.logsAt(isFollowing && !slowFacts ? Infinity : cursor.time);
+    this.panel.showLogs(logs, this.shownFacts?.kind === "writeReplaced" ? this.shownFacts : undefined);
+    this.showHeadline(states);
     showDatagram(selected?.isDatagram ? selected.text : "");
 
     document.body.dataset.mode = story ? "replay" : isFollowing ? "live" : "paused";

@@ -47,9 +47,9 @@ function lostMajorityFacts({ peers, latestStates: states, transfers }) {
     -Infinity if it was long ago. */
 function latestExperiment(recording) {
   const { experiments, experiments: { write, split, tie } } = recording;
-  const stepOfWrite = (one) => `${one?.number} ${one?.replacedOn.length}`;
+  const stepOfWrite = (one) => `${one?.number} ${one?.fate} ${one?.replacedOn.length}`;
   const stepOfSplit = (one) => `${stepOfWrite(one?.minorityWrite)} ${one?.majorityWrite?.fate} ${one?.isHealed}`;
-  const candidates = [
+  const steps = [
     { at: -Infinity },
     split && { at: recording.lastChange((one) => stepOfSplit(one.split)), facts: splitFacts(recording) },
     write && !isPartOfSplit(experiments) && {
@@ -59,7 +59,7 @@ function latestExperiment(recording) {
       at: recording.lastChange((one) => `${one.tie?.term} ${one.tie?.phase}`), facts: tieResultFacts(recording),
     },
   ];
-  return candidates.filter(Boolean).reduce((latest, one) => (one.at > latest.at ? one : latest));
+  return steps.filter(Boolean).reduce((latest, one) => (one.at > latest.at ? one : latest));
 }
 
 /** Returns whether the latest write is one of the two that a split of the network makes. */
@@ -87,12 +87,6 @@ function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
   return { ...tieFacts(tie), ...(newTerm > tie.term && { winner: peers[leader], newTerm }) };
 }
 
-/** Returns the write of the latest experiment if its entry has been replaced, or else `undefined`. */
-function replacedWrite(recording) {
-  const { facts } = latestExperiment(recording);
-  return facts?.kind === "writeReplaced" ? facts : undefined;
-}
-
 // Faults and elections ------------------------------------------------------------------------------------------------
 
 /** Returns the faults and repairs, except for the repair with which the playground ends a split vote. */
@@ -107,23 +101,34 @@ function viewersFaults(recording) {
 /** Returns the facts of the latest event that is still true, or `undefined` if the cluster has been calm. */
 function recentEventFacts(recording) {
   const leader = actingLeaderOf(recording.latestStates);
-  // The first election needs no explanation, because the viewer has not done anything yet.
-  const win = recording.transitions("leadershipWon").slice(recording.begin < 1e6 ? 1 : 0)
-    .findLast(({ peer, after: { term } }) => peer === leader && term === recording.latestState(peer).term && term > 1);
+  const win = winOf(recording, leader);
   const isSoonAfterWin = ({ at }, duration) => at >= win?.at && at < win.at + duration;
   // Without a leader, what has happened to a follower is beside the point.
   const faults = lastingFaultEvents(recording).filter((event) => (leader < 0 ? event.before.role === "leader"
     : !isHealthy(event.after) || !isSoonAfterWin(event, RESULT_TIME.whenRestored)));
   const endings = lastingEndings(recording)
     .filter((event) => !event.after.fault || !isSoonAfterWin(event, RESULT_TIME.whileCutOff));
-  const refusal = leader < 0 && recording.datagrams.findLast(({ oldLog, to }) => (
-    oldLog && (recording.logsAt(Infinity)[to].entries.at(-1)?.index ?? 0) === oldLog.candidate.index));
+  const refusal = leader < 0 && lastingRefusal(recording);
   const latest = [win, refusal, ...faults, ...endings].filter(Boolean).sort((one, other) => one.at - other.at).at(-1);
   const age = recording.end - latest?.at;
   if (!(age < EXPLANATION_TIME)) return undefined;
   if (latest === refusal) return oldLogFacts(recording, refusal);
   const ownEntry = latest === win && age > RESULT_TIME.byOwnEntry && ownEntryFacts(recording, win);
   return ownEntry || eventFacts(recording, latest);
+}
+
+/** Returns the event in which a leader has won its term, unless that was the cluster's first election. */
+function winOf(recording, leader) {
+  // The first election needs no explanation, because the viewer has not done anything yet. It may take several terms.
+  const beginsAtStart = recording.begin < 1e6;
+  return recording.transitions("leadershipWon").slice(beginsAtStart ? 1 : 0)
+    .findLast(({ peer, after: { term } }) => peer === leader && term === recording.latestState(peer).term && term > 1);
+}
+
+/** Returns the last refusal of a candidate with an old log, if that log has not changed since. */
+function lastingRefusal(recording) {
+  const lastIndexes = recording.logsAt(Infinity).map(({ entries }) => entries.at(-1)?.index ?? 0);
+  return recording.datagrams.findLast(({ oldLog, to }) => oldLog?.candidate.index === lastIndexes[to]);
 }
 
 /** Returns each peer's last fault or repair, unless a later election has outdated it. */
@@ -135,12 +140,13 @@ function lastingFaultEvents(recording) {
     && (!isHealthy(event.after) || highestTerm(recording.states(event.index)) === highestTerm(latestStates))));
 }
 
-/** Returns the events in which a peer has lost its lease or its leadership, if it runs and has not regained them. */
+/** Returns the events in which a running peer has lost its lease or its leadership, unless they are outdated. */
 function lastingEndings(recording) {
   const states = recording.latestStates;
   const leases = recording.expiredLeases.filter(({ peer }) => (
     states[peer].role === "leader" && !states[peer].lease && !reachesMajority(states, peer)));
-  const stepDowns = recording.transitions("leadershipLost").filter(({ peer }) => states[peer].role === "follower");
+  const stepDowns = recording.transitions("leadershipLost").filter(({ peer, after }) => (
+    states[peer].role === "follower" && after.term === highestTerm(states)));
   return [...leases, ...stepDowns].filter(({ peer }) => states[peer].process === "running");
 }
 

@@ -51,7 +51,7 @@ function electionDatagrams(recording, win, candidacies, since) {
       return isRefusal || (!loss && at > (candidacies[0] ?? win).at - BROADCAST_TIME);
     }
     // The lost requests of earlier attempts would only make the replay long.
-    return terms.has(term) && (!loss || (term === win.after.term && at > win.at - BROADCAST_TIME));
+    return terms.has(term) && (!loss || datagram.wasHeld || (term === win.after.term && at > win.at - BROADCAST_TIME));
   };
   return recording.datagrams.filter(isPartOfElection);
 }

@@ -36,22 +36,22 @@ const CLUSTER_SENTENCES = {
 
 // Faults --------------------------------------------------------------------------------------------------------------
 
-function faultWords(fault) {
+function describeFault(fault) {
   return {
     "kill": "was killed with kill -9", "power-off": "has lost its power",
     "freeze": "is frozen", "cut-off": "is cut off",
   }[fault] ?? "has stopped answering";
 }
 
-function repairWords(fault) { return fault === "cut-off" ? "is connected again" : "continues"; }
+function describeRepair(fault) { return fault === "cut-off" ? "is connected again" : "continues"; }
 
 const FAULT_SENTENCES = {
-  followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${faultWords(fault)}. It was not the leader, and the `
-    + "cluster works as long as a majority of its peers can reach each other.", "majority"),
-  oldLeaderFault: ({ peer, fault, term }) => explanation(`Peer ${peer} ${faultWords(fault)}. It had led term ${term}, `
-    + "but could no longer act as the leader, so the others do not depend on it.", "majority"),
+  followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${describeFault(fault)}. It was not the leader, and `
+    + "the cluster works as long as a majority of its peers can reach each other.", "majority"),
+  oldLeaderFault: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeFault(fault)}. It had led term `
+    + `${term}, but could no longer act as the leader, so the others do not depend on it.`, "majority"),
   leaderFault: ({ peer, fault, wasInMinority }) => {
-    const opening = `Peer ${peer}, the leader, ${faultWords(fault)}.`;
+    const opening = `Peer ${peer}, the leader, ${describeFault(fault)}.`;
     if (wasInMinority) {
       return explanation(`${opening} The majority cannot notice that across the split, and its random timers run down.`,
         "timeout");
@@ -66,13 +66,13 @@ const FAULT_SENTENCES = {
   },
   restarted: ({ peer }) => explanation(`Peer ${peer} starts again as a follower, with the term, the vote and the log `
     + "that it had saved on its disk.", "persistent"),
-  missedElection: ({ peer, fault, term, newTerm }) => explanation(`Peer ${peer} ${repairWords(fault)}. It has missed `
-    + `an election, so it moves from term ${term} to term ${newTerm} as soon as it hears from the others.`,
+  missedElection: ({ peer, fault, term, newTerm }) => explanation(`Peer ${peer} ${describeRepair(fault)}. It has `
+    + `missed an election, so it moves from term ${term} to term ${newTerm} as soon as it hears from the others.`,
   "higherTerm"),
-  missedNoElection: ({ peer, fault, term }) => explanation(`Peer ${peer} ${repairWords(fault)}. It has missed no `
+  missedNoElection: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}. It has missed no `
     + `election, so it stays in term ${term}.`, "respond"),
-  resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${repairWords(fault)}, in term ${term}. The peers that `
-    + "it can reach know of no later term.", "respond"),
+  resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}, in term ${term}. The peers `
+    + "that it can reach know of no later term.", "respond"),
   separated: ({ peer }) => explanation(`The network is split, and peer ${peer} is in the minority. Its datagrams no `
     + "longer reach the majority.", "timeout"),
   rejoined: ({ peer }) => explanation(`The network is healed, so peer ${peer} is no longer in a minority.`, "respond"),
@@ -155,9 +155,12 @@ const WRITE_SENTENCES = {
     + `x=${number} to peer ${receiver}, and has not been told of success.`, "command"),
   writeAppended: ({ number, receiver, index }) => explanation(`A client writes x=${number}. Peer ${receiver}, the `
     + `leader, adds it to its log as entry ${index}, and sends the entry to the followers.`, "command"),
-  writeReplicated: ({ index, holders, size }) => explanation(`Entry ${index} has reached ${holders.length} of `
-    + `${size} peers, which is ${holders.length >= majorityOf(size) ? "a" : "no"} majority. The leader does not know `
-    + "that yet, so it waits for the followers’ replies before it commits the entry.", "append"),
+  writeReplicated: ({ index, holders, size }) => {
+    const result = holders.length >= majorityOf(size)
+      ? "a majority. The leader does not know that yet, so it waits for the followers’ replies before it commits."
+      : "no majority. It cannot be committed unless more peers save it.";
+    return explanation(`Entry ${index} has reached ${holders.length} of ${size} peers, which is ${result}`, "append");
+  },
   writeCommitted: ({ number, index, isConfirmed, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A `
     + `majority has saved x=${number}, so entry ${index} is committed. ${isConfirmed
       ? "Only now was the client told of success. The followers learn of the commit from the next heartbeat."

@@ -128,7 +128,7 @@ class PlaygroundDrawing extends Drawing {
     // The tail of an arrow that has not started yet would show at the edge of the picture.
     if (datagram.at >= this.recording.horizon) return;
     super.drawDatagram(datagram, ...rest);
-    // Live, there is no room to label every heartbeat, so only those of every fourth second get a label.
+    // In most windows there is no room to label every heartbeat, so those of every fourth second get a label.
     if (datagram.kind === "heartbeat" && !this.recording.isReplay && Math.floor(datagram.at / 1e6) % 4 === 0) {
       const { start, end } = this.shapes.at(-1);
       this.captions.push([datagram, start, end, this.colours.heartbeat]);
