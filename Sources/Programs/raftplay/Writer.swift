@@ -36,7 +36,10 @@ final class Writer {
         var isConfirmed = false
     }
 
-    private static let key = StoreKey("x")!
+    private static let key = {
+        guard let key = StoreKey("x") else { preconditionFailure("x is a valid key") }
+        return key
+    }()
 
     /// How many of the latest writes are followed, besides those that are ``pinned``.
     private static let rememberedWrites: UInt64 = 8

@@ -110,7 +110,8 @@ def arrange_tie(viewer, down):
 def a_split_vote_is_a_real_tie_and_can_be_replayed(viewer, down=None):
     old_term = arrange_tie(viewer, down)
     viewer.reads("#passage", f"has arranged a tie: .* in term {old_term + 1}, .* Press Replay this election")
-    check(viewer.agreed_leader(without=down)[1] > old_term + 1, "the tied term has no leader, and the old leader is back")
+    _, term = viewer.agreed_leader(without=down)
+    check(term > old_term + 1, "the tied term has no leader, and the old leader is back")
     viewer.screenshot("tied", after=0)
 
     viewer.click("Replay this election")
@@ -136,7 +137,7 @@ def a_peer_with_an_old_log_is_refused_in_the_pre_vote(viewer):
     click_when_enabled(viewer, "Write")
     viewer.reads("#passage", f"entry {before + 1} is committed")
     check(viewer.drawn_logs()[behind][-1][0] == before, "the cut-off peer lacks the entry")
-    viewer.browser.wait(f"player.recording.datagrams.some(({{ kind, from }}) => kind === 'preVote' && from === {behind - 1})")
+    viewer.reads(f"[aria-label='Peer {behind}']", "asks for pre-votes")
     viewer.click(f"Power off peer {leader}")
     viewer.click(f"Restore peer {behind}")
     viewer.reads("#passage", f"refuses peer {behind} in the pre-vote. Peer {behind}’s log is too old: "

@@ -107,7 +107,7 @@ class Playground:
         return {peer["id"]: peer for peer in json.loads(done.stdout) if peer["reachable"]}
 
     def own_states(self):
-        """The reply to GetState of each peer that runs. The queries bypass the playground, so a cut-off peer answers."""
+        """The reply to GetState of each peer that runs. The queries bypass the relay, so a cut-off peer answers."""
         states = {}
         query = '{"v":1,"cluster":"playground","seq":1,"rpc":"GetState","args":{"lease":false}}'.ljust(1200).encode()
         for command, state in self.processes().values():

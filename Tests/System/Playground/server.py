@@ -45,7 +45,8 @@ def an_action_needs_the_token_and_the_own_origin(programs):
         ):
             for path in ACTIONS:
                 status, text = play.request("POST", path, **headers)
-                check(status == 403 and reason in text and play.token not in text, f"{path}, {headers}: {status} {text}")
+                check(status == 403 and reason in text and play.token not in text,
+                      f"{path}, {headers}: {status} {text}")
         check(play.faults() == {}, "no peer has a fault")
         check([play.process_of(peer)[0] for peer in (1, 2, 3)] == before, "the peers keep their processes")
         check(play.token not in play.request("GET", "/")[1], "the page does not give the token away")

@@ -221,7 +221,8 @@ def split_begun(truth, minority, minorityWrite, **_):
 
 def split_committed(truth, majorityWrite, isStillLeader, **facts):
     return (split_begun(truth, **facts) and majorityWrite["receiver"] not in truth.minority
-            and write_committed(truth, **majorityWrite) and (not isStillLeader or truth.leads(majorityWrite["receiver"])))
+            and write_committed(truth, **majorityWrite)
+            and (not isStillLeader or truth.leads(majorityWrite["receiver"])))
 
 
 CHECKS = {
