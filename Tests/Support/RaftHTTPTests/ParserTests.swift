@@ -219,11 +219,10 @@ struct ParserTests {
         #expect(seen.contains(.incomplete))
         #expect(seen.contains(.refused(.badRequest)))
         #expect(seen.contains(.refused(.notImplemented)))
-        #expect(
-            seen.contains(
-                .request(
-                    expectedRequest("/leader", host: "localhost", query: "a=b", keepsAlive: false)))
-        )
+        var original = expectedRequest(
+            "/leader", host: "localhost", query: "a=b", keepsAlive: false)
+        original.port = 7080
+        #expect(seen.contains(.request(original)))
     }
 
     private func tamper(_ bytes: inout [UInt8], _ generator: inout SplitMix64) {
