@@ -25,7 +25,7 @@ struct Access {
     // MARK: What the playground prints
 
     /// The lines that tell the viewer what to open.
-    var invitation: [String] {
+    var instructions: [String] {
         guard !address.isLoopback else { return ["Open \(link(to: address))"] }
         var lines = ["Open \(link(to: reachableAddress))"]
         if address.isWildcard {

@@ -96,7 +96,7 @@ final class Experiments {
         try cluster.forwardDatagrams()
         switch (experiment, leader) {
         case (.heal, _): healNetwork()
-        case (.write, let leader?): try writer.write(to: leader)
+        case (.write, let leader?): try writer.sendWrite(to: leader)
         case (.split, let leader?): try splitNetwork(isolating: leader)
         case (.splitVote, _): splitVoteDeadline = .now + Self.catchUpTime
         case (_, nil): return
@@ -112,7 +112,7 @@ final class Experiments {
         let minority = [leader] + followers.dropLast(cluster.majority)
         for peer in minority { peer.isInMinority = true }
         split = Split(
-            minority: minority.map(\.id).sorted(), minorityWrite: try writer.write(to: leader))
+            minority: minority.map(\.id).sorted(), minorityWrite: try writer.sendWrite(to: leader))
     }
 
     private func healNetwork() {
@@ -147,7 +147,7 @@ final class Experiments {
         try arrangeTieIfDue()
         let settledLeader = Instant.now - lastElection.time >= Self.stepDelay ? cluster.leader : nil
         if isSplit, split?.majorityWrite == nil, let settledLeader, !settledLeader.isInMinority {
-            split?.majorityWrite = try writer.write(to: settledLeader)
+            split?.majorityWrite = try writer.sendWrite(to: settledLeader)
         }
         try finishSplitVote(hasNewLeader: settledLeader != nil)
         recordIfNew()

@@ -61,6 +61,7 @@ struct ObservedLogs {
             if let last = request.entries.last { extendLog(of: datagram.sender, to: last.position) }
         case .appendEntriesReply(let reply):
             guard reply.isSuccess, let match = reply.match else { return }
+            // The leader's log continues in its own term, so any index after `match` will do.
             let leadersLog = LogPosition(term: reply.term, index: LogIndex(.max))
             guard let term = term(at: match, inLogEndingAt: leadersLog) else { return }
             extendLog(of: datagram.sender, to: LogPosition(term: term, index: match))

@@ -9,7 +9,7 @@ import RaftPOSIX
 ///
 /// 1. Every granted pre-vote is held, until two peers would each have a majority of them. Say that
 ///    these are peers 2 and 3. One of them withdraws when it hears of the other, and asks again. So
-///    each must have answered the other, and must have got its pre-votes anew since then.
+///    each must have answered the other, and must have got its pre-votes again since then.
 /// 2. Their pre-votes are released together, so both become candidates in term 2. Their requests for
 ///    votes are held until both have sent them.
 /// 3. Peer 4 gets the request of peer 2 first, and peer 5 that of peer 3. Each candidate then has

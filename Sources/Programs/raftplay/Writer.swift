@@ -27,8 +27,8 @@ final class Writer {
         /// The peers on which another entry has taken the place of this one.
         var replacedOn: [NodeID] = []
 
-        /// Whether the same leader has appended a later write, which shares this one's loss.
-        var isFollowed = false
+        /// Whether the same leader has appended later writes, which are lost if this one is.
+        var hasLaterWrites = false
 
         var fate = Fate.open
 
@@ -41,7 +41,7 @@ final class Writer {
         return key
     }()
 
-    /// How many of the latest writes are followed, besides those that are ``pinned``.
+    /// How many of the latest writes are remembered, besides those that are ``pinned``.
     private static let rememberedWrites: UInt64 = 8
 
     /// The numbers of the writes that must not be forgotten.
@@ -66,7 +66,7 @@ final class Writer {
     ///
     /// The write bypasses the relay, as if its client were on the peer's side of any split.
     @discardableResult
-    func write(to peer: PlaygroundPeer) throws(WireError) -> UInt64 {
+    func sendWrite(to peer: PlaygroundPeer) throws(WireError) -> UInt64 {
         let number = (writes.last?.number ?? 0) + 1
         let transaction = StoreTransaction(
             term: nil, changes: [.put(Self.key, value: Array("\(number)".utf8))])
@@ -105,7 +105,7 @@ final class Writer {
             writes[index].update(from: logs, of: peers.map(\.id))
             guard let term = writes[index].position?.term else { continue }
             if writes[(index + 1)...].contains(where: { $0.position?.term == term }) {
-                writes[index].isFollowed = true
+                writes[index].hasLaterWrites = true
             }
         }
     }
@@ -117,6 +117,7 @@ extension Writer.Write {
         guard let position else { return }
         let formerHolders = holders + replacedOn
         holders = peers.filter { logs.log(of: $0, contains: position) }
+        // A peer that crashed before it saved the entry has an older log, and has replaced nothing.
         replacedOn = peers.filter {
             formerHolders.contains($0) && !holders.contains($0) && logs[$0].last > position
         }
@@ -134,7 +135,7 @@ extension Writer.Write {
             json.write(position?.term.number, "term")
             json.write(holders.map(\.number), "holders")
             json.write(replacedOn.map(\.number), "replacedOn")
-            json.write(isFollowed, "isFollowed")
+            json.write(hasLaterWrites, "hasLaterWrites")
             json.write(fate.rawValue, "fate")
             json.write(isConfirmed, "isConfirmed")
         }

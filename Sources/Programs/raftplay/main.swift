@@ -91,7 +91,7 @@ private func play(_ arguments: ParsedArguments) throws {
             hasPrintedAddress = true
             StandardStream.output.write(
                 """
-                \(access.invitation.joined(separator: "\n"))
+                \(access.instructions.joined(separator: "\n"))
                 To ask the same peers from a terminal, run:
                   \(siblingProgram("raftctl").shellQuoted) --config \
                 \(directory.clusterFile.shellQuoted) state

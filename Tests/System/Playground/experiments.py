@@ -84,7 +84,8 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
     states = viewer.play.own_states()
     check(old in minority and all((states[peer]["lastLogIndex"], states[peer]["commitIndex"]) == (2, 1)
                                   for peer in minority), states)
-    check("Heal it first" in blocker(viewer, "Split the network") + blocker(viewer, "Split vote"), "one at a time")
+    for name in ("Split the network", "Split vote"):
+        check("Heal it first" in blocker(viewer, name), f"{name} is disabled during a split")
     viewer.screenshot("split-committed")
 
     viewer.press("Heal the network")
@@ -162,6 +163,8 @@ def a_frozen_peer_and_an_odd_voter_do_not_break_the_tie(viewer):
 
 def a_small_window_covers_no_button(viewer):
     viewer.browser.resize(800, 600)
+    # Until the next frame, the rows still have the height of the large window, in which anything fits.
+    viewer.browser.run("new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))")
     viewer.screenshot("small")
     viewer.browser.wait("""[...document.querySelectorAll(".peer-state")].every((one) => (
         one.scrollHeight <= one.clientHeight && one.scrollWidth <= one.clientWidth))""")

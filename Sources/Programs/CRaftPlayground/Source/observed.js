@@ -35,7 +35,7 @@ class ObservedRecording extends Recording {
       electionTimeout: settings.electionTimeoutMilliseconds.map((milliseconds) => milliseconds * 1000),
     });
     this.isReplay = isReplay;
-    this.majority = Math.floor(this.peers.length / 2) + 1;
+    this.majority = majorityOf(this.peers.length);
     /** How wide an arrow is drawn, measured in the real time that takes up the same width. */
     this.latency = isReplay ? 7e5 : 2.5e5;
     /** The times at which arrows start, each with the width of its arrows. */
@@ -251,7 +251,9 @@ function reachableFrom(states, peer) {
   return isHealthy(states[peer]) ? states.filter((other) => isHealthy(other) && isOnSameSide(other)) : [];
 }
 
-function reachesMajority(states, peer) { return reachableFrom(states, peer).length > states.length / 2; }
+function majorityOf(size) { return Math.floor(size / 2) + 1; }
+
+function reachesMajority(states, peer) { return reachableFrom(states, peer).length >= majorityOf(states.length); }
 
 function isAskingForPreVotes({ role, process, preVotedAt, heardAt }, time) {
   return process === "running" && role === "follower" && time - preVotedAt < PRE_VOTE_TIME && !(heardAt > preVotedAt);

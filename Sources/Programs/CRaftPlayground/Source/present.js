@@ -131,7 +131,8 @@ function lastingRefusal(recording) {
   return recording.datagrams.findLast(({ oldLog, to }) => oldLog?.candidate.index === lastIndexes[to]);
 }
 
-/** Returns each peer's last fault or repair, unless a later election has outdated it. */
+/** Returns each peer's last fault or repair. A repair is left out once a new term has begun, because "peer 2 stays in
+    term 3" is false when the cluster is in term 4. */
 function lastingFaultEvents(recording) {
   const { peers, latestStates } = recording;
   const faults = viewersFaults(recording);

@@ -8,8 +8,6 @@ function peerNames(ids) {
   return ids.length > 1 ? `peers ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}` : `peer ${ids[0]}`;
 }
 
-function majorityOf(size) { return Math.floor(size / 2) + 1; }
-
 // The cluster as a whole ----------------------------------------------------------------------------------------------
 
 const CLUSTER_SENTENCES = {
@@ -171,8 +169,8 @@ const WRITE_SENTENCES = {
   writeLost: ({ number, index, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A later leader has `
     + `committed a different entry ${index}, so x=${number} will be replaced wherever it still is. Its client was `
     + "never told of success.", "conflict"),
-  writeReplaced: ({ number, index, replacedOn, isFollowed, isAfterHealing }) => {
-    const rest = isFollowed ? " and the writes after it. They were never committed, and their clients were"
+  writeReplaced: ({ number, index, replacedOn, hasLaterWrites, isAfterHealing }) => {
+    const rest = hasLaterWrites ? " and the writes after it. They were never committed, and their clients were"
       : ". That write was never committed, and its client was";
     return explanation(`${healedWords(isAfterHealing)}On ${peerNames(replacedOn)}, a later leader’s entry ${index} has `
       + `replaced x=${number}${rest} never told of success, so no promise is broken.`, "conflict");
