@@ -77,10 +77,23 @@ def restore(viewer, press, peer):
     viewer.reads(f"[aria-label='Peer {peer}']", f"^Peer {peer} (follower|leader) in term")
 
 
+def it_is_explained_even_if_the_first_election_was_not_seen(viewer, old_term):
+    """The first leader may have won before its first report. Here the records begin with such a report."""
+    kind = viewer.browser.run(f"""(() => {{
+        const {{ records, settings }} = player.playground;
+        const start = records.find(({{ report }}) => report?.role === "leader" && report.term === {old_term}).at;
+        const recording = new ObservedRecording(settings, {{ isReplay: false }});
+        recording.load(records.filter(({{ at }}) => at >= start).map((one) => ({{ ...one, at: one.at - start }})), false);
+        return presentFacts(recording).kind;
+    }})()""")
+    check(kind == "elected", f"the page explains {kind}")
+
+
 def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     old, old_term = replace_the_leader(viewer, viewer.click, "Power off", "powered off")
     viewer.reads("#passage", "election timer ran out|Nobody has won")
     check(viewer.text("#rule").startswith("Figure 2, Candidates"), viewer.text("#rule"))
+    it_is_explained_even_if_the_first_election_was_not_seen(viewer, old_term)
     viewer.screenshot("election")
     leader, term = viewer.agreed_leader(without=old)
     check(term > old_term and viewer.play.process_of(old) is None, "the old leader is dead")

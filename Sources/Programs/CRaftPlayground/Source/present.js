@@ -119,10 +119,12 @@ function recentEventFacts(recording) {
 
 /** Returns the event in which a leader has won its term, unless that was the cluster's first election. */
 function winOf(recording, leader) {
-  // The first election needs no explanation, because the viewer has not done anything yet. It may take several terms.
-  const beginsAtStart = recording.begin < 1e6;
-  return recording.transitions("leadershipWon").slice(beginsAtStart ? 1 : 0)
-    .findLast(({ peer, after: { term } }) => peer === leader && term === recording.latestState(peer).term && term > 1);
+  const { term } = recording.latestStates[leader] ?? {};
+  // The first election needs no explanation, because the viewer has not done anything yet. It may take several terms,
+  // so it is recognized by records that go back to the start and have no heartbeat of an earlier term.
+  const isFirst = term === 1 || (recording.begin < 1e6 && term === Math.min(...recording.causes.keys()));
+  if (isFirst) return undefined;
+  return recording.transitions("leadershipWon").findLast(({ peer, after }) => peer === leader && after.term === term);
 }
 
 /** Returns the last refusal of a candidate with an old log, if that log has not changed since. */
