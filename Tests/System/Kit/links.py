@@ -4,8 +4,11 @@ code host.
 
 There, a link of DocC's own (`doc:`) leads nowhere. Such links are made only in the documentation that is
 built (catalogue.py). Links out of the repository are not followed.
+
+It also fails if a program's message sends the reader to a heading that the manual does not have.
 """
 
+import glob
 import os
 import re
 import subprocess
@@ -44,11 +47,24 @@ def anchor(heading):
     return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
+def dead_quotations():
+    """The headings that a message quotes, as in: see "A replaced log" in the manual."""
+    known = [name for page in glob.glob(f"{TOP}/Sources/Manual.docc/*.md") for name in headings(page)]
+    quoted = []
+    for path in glob.glob(f"{TOP}/Sources/**/*.swift", recursive=True):
+        with open(path, encoding="utf-8") as file:
+            # A long message is a sum of string literals.
+            text = re.sub(r'(?<!\\)"\s*\+\s*"', "", file.read())
+        quoted += [(os.path.relpath(path, TOP), title) for title in re.findall(r'"([^"\\]+)\\?"\s+in\s+the\s+manual', text)]
+    assert quoted, "no message quotes a heading any more, or this check no longer recognizes one"
+    return [f"{path}: the manual has no heading {title!r}" for path, title in quoted if anchor(title) not in known]
+
+
 def main():
     pages = subprocess.run(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md"], cwd=TOP,
         check=True, stdout=subprocess.PIPE, text=True).stdout.split()
-    dead = []
+    dead = dead_quotations()
     for page in pages:
         with open(os.path.join(TOP, page), encoding="utf-8") as file:
             dead += dead_links(page, file.read())

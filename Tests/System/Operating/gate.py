@@ -95,7 +95,7 @@ def main():
     def test(package, _):
         here = os.path.dirname(os.path.abspath(__file__))
         files = [package, f"{here}/systemd.py", f"{here}/unit.py",
-                 f"{machine.TOP}/Sources/Manual.docc/UnitAndAddress.md"]
+                 f"{machine.TOP}/Sources/Manual.docc/Install.md"]
         status, output = machine.run(__file__, files, 300)
         print(output, end="")
         return 1 if status is None else status

@@ -48,11 +48,11 @@ class Clone:
 
 
 def shapes(output):
-    """The lines of an output, without what differs between runs: numbers, spacing, leases, votes, causes."""
+    """The lines of an output, without what differs between runs: ids, terms, spacing, leases, votes, causes."""
     output = re.sub(r"(?<=elected because ).*", "", output)
     output = re.sub(r"\bfor [\d.]+ m?s\b", "for a while", output)
-    output = re.sub(r"(?<= )(held|-)(?= |$)", "0", re.sub(r"\d+", "0", output), flags=re.MULTILINE)
-    return {" ".join(line.split()) for line in output.splitlines()}
+    output = re.sub(r"(?<= )(held|-)(?= |$)", "0", output, flags=re.MULTILINE)
+    return {samples.shape(line) for line in output.splitlines()}
 
 
 def check_sections(clone, page, *sections):

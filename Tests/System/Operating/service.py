@@ -78,9 +78,13 @@ class Web(Cluster):
         except AssertionError:
             samples.check_sample(page, section, output(), holding)
 
+    def prints(self, line, words):
+        """Waits until a shell command prints these words."""
+        wait(lambda: words in self.run(line), f"{line} prints {words!r}", pause=0.1)
+
 
 def shows_where_the_service_runs(web):
-    web.expect("Service.md", "Choose what to run")
+    web.prints("raftctl state", "web runs on db1; 3 of 3 peers agree; the cluster can lose 1 more peer")
 
 
 def fails_over_when_the_leader_is_cut_off(web):
@@ -94,7 +98,7 @@ def fails_over_when_the_leader_is_cut_off(web):
         if ": silent" in web.read("output"):
             break
         web.move_to_db1()
-    web.expect("Failover.md", "What you see afterwards")
+    web.prints("raftctl history", "the leader's heartbeat is late and probes go unanswered")
     web.expect("Service.md", HOOK, lambda: web.read("output"))
 
 
@@ -102,13 +106,14 @@ def hands_over_although_the_cleanup_fails(web):
     web.write("stuck", "")
     page, section = "Failover.md", "You move the service"
     samples.check_sample(page, section, web.run(block(page, section, "sh"), on=1))
-    web.expect("Service.md", "Clean up after it")
+    web.prints("raftctl check", "the cleanup on db1 exited with status 1, and is being retried")
     os.remove(web.path("stuck"))
 
 
 def moves_a_service_that_fails_its_check(web):
     web.write("sick-1", "")
-    web.expect("Service.md", "Check its health", lambda: web.log(1))
+    wait(lambda: "its check failed); hands over the leadership" in web.log(1), "db1 hands over")
+    check("the check of scheduler exited with status 7, 3 times in a row" in web.log(1), web.log(1))
     os.remove(web.path("sick-1"))
 
 
@@ -118,10 +123,8 @@ def needs_a_name_with_two_clusters(web):
     for name, port, preferred, path in (("web", 7001, 1, Path(web.path("cluster.json"))), ("jobs", 7002, 2, jobs)):
         peers = [{"id": id, "address": f"db{id}:{port}", "priority": 2 if id == preferred else 1} for id in IDS]
         path.write_text(json.dumps({"cluster": name, **web.settings, "peers": peers}), encoding="utf-8")
-    without_name, with_name = [text for title, language, text in samples.blocks(samples.MANUAL / "SeveralServices.md")
-                               if (title, language) == (TWO_CLUSTERS, "sh")]
-    web.expect("SeveralServices.md", TWO_CLUSTERS, lambda: web.run(without_name), "raftctl:")
-    web.expect("SeveralServices.md", TWO_CLUSTERS, lambda: web.run(with_name), "runs on")
+    web.expect("SeveralServices.md", TWO_CLUSTERS)
+    web.prints("raftctl state --cluster web", "web runs on db1")
     web.expect("SeveralServices.md", "Why a preferred machine is not enough", lambda: web.run("raftctl check --all"))
     check(web.run("raftctl metrics --here 2>/dev/null") == "", "there are no metrics without --all")
     check("raft_term{" in web.run("raftctl metrics --all --here"), "there are metrics with --all")
@@ -131,7 +134,7 @@ def needs_a_name_with_two_clusters(web):
 
 def reports_a_crash_loop(web):
     web.write("crashing", "")
-    web.expect("Service.md", "A service in a crash loop")
+    web.prints("raftctl check", "no other peer can start the service, because it fails on")
 
 
 def make_private_etc(directory):

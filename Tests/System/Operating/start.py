@@ -151,6 +151,10 @@ class Start:
             self.watch.hosts.append(other)
         return done.stdout
 
+    def prints(self, host, line, words):
+        """Repeats a command that changes nothing until it prints these words, whatever its exit status."""
+        wait(lambda: words in host.enter("sh", "-c", line).stdout, f"{line} prints {words!r}", 30)
+
     def roll_out(self, section, holding="raftctl update"):
         """Runs a block with `raftctl update` on db1, and then the commands that it prints. Returns their output."""
         said = self.type(self.hosts[0], section, holding)
@@ -243,7 +247,8 @@ def nginx_survives_a_short_loss_of_the_carrier(start):
 
 def transfer(start):
     start.type(start.follower(), "Try a failover", "curl")
-    gaps = [start.moves(lambda _: start.type(start.hosts[0], "Try a failover", "transfer"))[1] for _ in range(ROUNDS)]
+    start.type(start.follower(), "Try a failover", "state")
+    gaps = [start.moves(lambda _: start.type_line(start.hosts[0], "raftctl transfer"))[1] for _ in range(ROUNDS)]
     return f"the client's gap is {median(gaps)}"
 
 
@@ -252,7 +257,6 @@ def crash(start):
     # The followers learn from a later heartbeat that the service has started, and only then know its gap.
     wait(lambda: " - " not in start.type_line(start.hosts[0], "raftctl history").splitlines()[-1],
          "history has the gap")
-    start.type(start.hosts[0], "Try a failover", "history")
     return f"the client's gap is {median(gaps)}"
 
 
@@ -346,7 +350,8 @@ def replace_a_machine(start):
 def start_over(start):
     """Carries the store from a copy of db1's data directory into a new cluster."""
     first = start.hosts[0]
-    first.type("raftctl --timeout 30s put cursor 42")
+    for command in "delete --prefix backup/", "put cursor 42", "put owner db1":
+        first.type(f"raftctl --timeout 30s {command}")
     wait(lambda: len({peer["commitIndex"] for peer in json.loads(first.type("raftctl state --json"))}) == 1,
          "all peers have the change")
     first.write("/root/rescue.json", start.manual.block(RESCUE, "json"))

@@ -24,12 +24,12 @@ MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../Sour
 
 RESCUE = "Rescue the store from a surviving peer"
 
-# Gives the test its socket, waits until the test has typed the other examples, and runs both
-# scripts.
+# Gives the test its socket, waits until the test has typed the other examples, and runs the
+# script.
 COMMAND = """
 echo "$RAFT_SOCKET" >socket
 until [ -e typed ]; do sleep 0.05; done
-./slot & exec ./worker >>items
+exec ./worker >>items
 """
 
 
@@ -43,15 +43,11 @@ def example(section, beginning, page="Store.md"):
     return found[0]
 
 
-def write_scripts(directory):
-    """Writes the scripts, with shorter pauses, and with a report that only writes a line."""
-    worker = example("Continue where the last run stopped", "#!/bin/sh").replace("sleep 1;", "sleep 0.05;")
-    slot = example("Do something once per time slot", "#!/bin/sh").replace("sleep 10;", "sleep 0.05;")
-    slot = slot.replace("/usr/local/bin/report", "./report")
-    for name, text in {"worker": worker, "slot": slot, "report": '#!/bin/sh\necho "$1" >>reports\n'}.items():
-        with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
-            file.write(text)
-        os.chmod(file.name, 0o755)
+def write_script(directory):
+    """Writes the script, with shorter pauses."""
+    with open(os.path.join(directory, "worker"), "w", encoding="utf-8") as file:
+        file.write(example("Continue where the last run stopped", "#!/bin/sh").replace("sleep 1;", "sleep 0.05;"))
+    os.chmod(file.name, 0o755)
 
 
 def lines(cluster, name):
@@ -131,11 +127,9 @@ def count_together(cluster):
 
 
 def go_on_elsewhere(cluster):
-    """After a failover, each item is handled at least once and in order, and each hour's report is made
-    once."""
+    """After a failover, each item is handled at least once and in order."""
     cluster.write("typed", "")
-    # A leader that dies between writing the hour and the report makes no report.
-    wait(lambda: len(lines(cluster, "items")) > 5 and lines(cluster, "reports"), "both scripts work")
+    wait(lambda: len(lines(cluster, "items")) > 5, "the script works")
     cluster.kill(cluster.wait_for_leader())
     count = len(lines(cluster, "items"))
     wait(lambda: len(lines(cluster, "items")) > count + 5, "another peer goes on")
@@ -145,17 +139,15 @@ def go_on_elsewhere(cluster):
     check(items[0] == 43 and steps <= {0, 1} and len({peer for peer, _ in found}) == 2,
           f"each item follows the last one: {found}")
     samples.check_sample("Store.md", "Continue where the last run stopped", cluster.read("items"))
-    reports = lines(cluster, "reports")
-    check(reports and len(set(reports)) == len(reports), f"one report an hour: {reports}")
 
 
 def rescue(cluster, id, after_copy=""):
     """Types a recipe that exports the store from a copy of a peer's directory."""
     port = str(free_ports(1, socket.SOCK_DGRAM)[0])
-    file = json.loads(example(RESCUE, "{", "Maintenance.md").replace("7999", port))
+    file = json.loads(example(RESCUE, "{", "Recovery.md").replace("7999", port))
     file["peers"][0]["id"] = id
     cluster.write("rescue.json", json.dumps(file | {"cluster": cluster.name}))
-    block = example(RESCUE, "cp -a", "Maintenance.md").replace("/var/lib/raft/web", f"data-{id}")
+    block = example(RESCUE, "cp -a", "Recovery.md").replace("/var/lib/raft/web", f"data-{id}")
     block = block.replace("\n", f"\n{after_copy}\n", 1)
     subprocess.run(["bash", "-emc", "trap 'kill %1' ERR\n" + block.replace("vouch 1", f"vouch {id}")],
                    cwd=cluster.directory, check=True, timeout=60, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -177,8 +169,8 @@ def get_a_replaced_log_back(cluster):
     cluster.start_peer(2)
     cluster.control("members", "--wait", "--timeout", "30s")
     check(cluster.path("data-2/log.replaced") in cluster.log(2), cluster.log(2))
-    with open(os.path.join(MANUAL, "Troubleshooting.md"), encoding="utf-8") as file:
-        rescue(cluster, 2, re.search(r"`(mv rescue/.*?)` after the `cp`", file.read())[1])
+    with open(os.path.join(MANUAL, "Recovery.md"), encoding="utf-8") as file:
+        rescue(cluster, 2, re.search(r"`(mv rescue/.*?)`\s+after the `cp`", file.read())[1])
     keys = [json.loads(line)["key"] for line in lines(cluster, "store.jsonl")]
     check(keys == ["last"], f"the copy has {keys}")
     check(cluster.control("keys").split() == ["later"], "the cluster is not touched")
@@ -213,7 +205,7 @@ def main():
     raftd, raftctl = map(os.path.abspath, sys.argv[1:3])
     os.environ["PATH"] = os.path.dirname(raftctl) + ":" + os.environ["PATH"]
     with tempfile.TemporaryDirectory() as directory:
-        write_scripts(directory)
+        write_script(directory)
         with ServedCluster(directory, raftd, raftctl, "store-test", lambda id: ["sh", "-c", COMMAND]) as cluster:
             cluster.wait_for_leader()
             use_the_commands(cluster)

@@ -21,6 +21,7 @@ CONFIG = "/etc/raft/web.json"
 HEALTH = "/var/www/html/health"
 BROKEN = "/etc/nginx/conf.d/shop.conf"
 STOPPED = "Why was the service stopped?"
+CRASH_LOOP = "A service in a crash loop"
 TEXTFILE = "Use node_exporter instead of the server"
 
 # The default timing would make every election take three seconds.
@@ -66,11 +67,10 @@ class Troubleshooting(Start):
             print(f"--- {section}, on {host.name}:\n{printed}")
         self.manual.compare(section, printed, sample)
 
-    def state_shows(self, host, section, sample=""):
-        self.shows(host, section, lines=["raftctl state"], sample=sample)
-
-    def journal_shows(self, host, section):
-        self.shows(host, section, lines=self.manual.commands(STOPPED))
+    def journal_has(self, host, phrase):
+        """Waits for a phrase that the manual's table tells the reader to look for."""
+        check(f"| `{phrase}`" in (samples.MANUAL / "Troubleshooting.md").read_text(encoding="utf-8"), phrase)
+        self.prints(host, *self.manual.commands(STOPPED), phrase)
 
     def run_cron_job(self, host):
         """Runs the manual's crontab line once, and returns the file that it writes."""
@@ -83,7 +83,7 @@ class Troubleshooting(Start):
 def install(test):
     test.install(1, 2, 3)
     # The installation follows "Get started", but the rest of that page belongs to other tests.
-    test.manual = Manual(lambda page, _: page in ("Troubleshooting.md", "Monitoring.md"))
+    test.manual = Manual(lambda page, title: page in ("Troubleshooting.md", "Monitoring.md") or title == CRASH_LOOP)
 
 
 def create_the_cluster(test):
@@ -97,14 +97,13 @@ def create_the_cluster(test):
 def raftd_dies(test):
     """This comes first, because a peer that restarts forgets its part of the history."""
     leader, _ = test.moves(lambda leader: leader.type("systemctl kill --kill-who=main --signal=KILL raftd@web"))
-    test.journal_shows(leader, "raftd or its machine died")
+    test.journal_has(leader, "raftd@web.service: Scheduled restart job")
 
 
 def a_healthy_cluster(test):
     former = test.settles()
     leader = test.lead_on("db2" if former.name == "db1" else "db1")
-    test.journal_shows(former, "Somebody moved the service")
-    test.shows(leader, "Start here")
+    test.journal_has(former, "was stopped")
     test.shows(leader, "The verdict")
 
 
@@ -124,8 +123,8 @@ def a_health_check_fails(test):
     section = "A health check fails"
     leader = test.lead_on("db1")
     os.remove(leader.path(HEALTH))
-    test.shows(leader, section, "raftctl state", sample="COMMAND")
-    test.shows(leader, section, "journalctl", sample="404")
+    test.prints(leader, "raftctl state", "failed its check")
+    test.shows(leader, section)
     leader.write(HEALTH, "ok\n")
     test.type(leader, "Clear the warning about an earlier failure")
     wait(lambda: "failedBefore" not in leader.enter("raftctl", "check", "--json").stdout, "the warning is gone")
@@ -134,51 +133,49 @@ def a_health_check_fails(test):
 def the_leader_is_cut_off(test):
     leader, follower = test.settles(), test.follower()
     call("ip", "link", "set", leader.port, "nomaster")
-    test.journal_shows(leader, "The leader lost its majority")
+    test.shows(leader, STOPPED)
     test.shows(leader, "There is no leader")
-    test.state_shows(follower, "There is no answer at all")
+    test.prints(follower, "raftctl state", "check the power, the network and the firewall there")
     call("ip", "link", "set", leader.port, "master", "net")
     test.shows(test.settles(), "Why did the leader change?")
 
 
 def a_peer_cannot_start(test):
-    section = "The connection is refused"
+    section = "A peer is unreachable"
     leader, follower = test.lead_on("db1"), test.host("db3")
     good = follower.read(CONFIG)
     follower.write(CONFIG, good + ",\n")
     follower.type("systemctl restart raftd@web", status=1)
-    test.shows(leader, "A peer is unreachable")
+    test.shows(leader, section, "raftctl state", sample="COMMAND")
     test.shows(leader, "Read the metrics")
     test.shows(follower, section, "journalctl", sample="status=78")
     follower.write(CONFIG, good)
-    test.type(follower, section, "systemctl start")
+    follower.type("systemctl start raftd@web")
 
 
 def a_unit_is_masked(test):
     follower = test.follower()
     follower.type("systemctl mask nginx")
-    test.state_shows(follower, "A machine cannot start the service")
+    test.shows(follower, "A machine cannot start the service", lines=["raftctl state"])
     follower.type("systemctl unmask nginx")
     wait(lambda: "cannotStart" not in follower.enter("raftctl", "check", "--json").stdout, "the peer sees the repair")
 
 
 def a_pause_is_forgotten(test):
-    section = "The leader is paused"
     leader = test.settles()
     leader.type("raftctl --timeout 30s pause && systemctl stop nginx")
-    test.state_shows(leader, section, "is down")
-    test.type(leader, section)
+    test.prints(leader, "raftctl state", "is paused, and the service does not run")
+    leader.type("raftctl --timeout 30s resume")
 
 
 def a_crash_loop(test):
-    section = "The service is in a crash loop"
     leader = test.settles()
     for host in test.hosts:
         host.write(BROKEN, "nonsense\n")
     leader.enter("systemctl", "restart", "nginx")
-    test.shows(leader, section, "raftctl state", sample="COMMAND")
-    test.shows(leader, section, "journalctl", sample="test failed")
-    test.journal_shows(leader, "The service failed")
+    test.shows(leader, CRASH_LOOP, "raftctl state", sample="COMMAND")
+    test.shows(leader, CRASH_LOOP, "journalctl", sample="test failed")
+    test.journal_has(leader, "hands over the leadership")
     for host in test.hosts:
         os.remove(host.path(BROKEN))
     test.client.hears(bool, "nginx comes back by itself")
@@ -187,12 +184,10 @@ def a_crash_loop(test):
 def a_second_cluster(test):
     first = test.hosts[0]
     test.create("jobs", "--port 7002 -- sleep infinity")
-    # The comparison of samples ignores numbers, so it would accept a cluster that is unhealthy after the crash loop.
     wait(lambda: first.enter("raftctl", "check", "--cluster", "web").returncode == 0, "web is healthy again", 60)
     test.shows(first, "Monitor several clusters")
     wait(lambda: all(f'raft_term{{cluster="{name}"' in test.run_cron_job(first) for name in ("jobs", "web")),
          "the cron job works with two clusters")
-    test.shows(first, TEXTFILE)
     first.type("systemctl stop raftd@jobs")
     check('raft_peer_reachable{cluster="jobs",peer="1"} 0' in test.run_cron_job(first), "the file shows a dead peer")
     check(not test.watch.doubles, f"on two machines at once: {test.watch.doubles}")

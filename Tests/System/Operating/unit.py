@@ -97,7 +97,7 @@ def hold(*units, flags=""):
     check(status == 78 and len(gates) == len(units), f"without a gate, raftd prints it: {status}: {output}")
     for path, text in gates:
         write(path, text)
-    with open("/test/UnitAndAddress.md", encoding="utf-8") as file:
+    with open("/test/Install.md", encoding="utf-8") as file:
         user, watchdog, kill, last_resort = re.search(r"User=root\n[^`]*", file.read())[0].splitlines()
     lines = [last_resort.replace("/web/", "/test/").replace("nginx.service", show("Id", unit)) for unit in units]
     write("/run/systemd/system/raftd@test.service.d/test.conf", "\n".join([
@@ -395,7 +395,7 @@ def main():
     def test(package, _):
         here = os.path.dirname(os.path.abspath(__file__))
         files = [package, *glob.glob(f"{sys.argv[2]}/*.deb"), f"{here}/systemd.py",
-                 f"{machine.TOP}/Sources/Manual.docc/UnitAndAddress.md"]
+                 f"{machine.TOP}/Sources/Manual.docc/Install.md"]
         status, output = machine.run(__file__, files, 300)
         print(output, end="")
         return 1 if status is None else status

@@ -31,8 +31,8 @@ class Walk(Start):
         # start.py looks more often, at every kind of failover.
         self.watch.pause = 0.02
         self.manual = Manual(
-            lambda page, title: page in ("Start.md", "Install.md", "Maintenance.md", "Security.md")
-            and title not in SECTIONS[2:])
+            lambda page, title: page in ("Start.md", "Install.md", "Changes.md", "Maintenance.md", "Recovery.md",
+                                         "Security.md") and title not in SECTIONS[2:])
         [self.init] = self.manual.commands(CREATE, "init")
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
@@ -157,7 +157,8 @@ def drain(walk):
     leader = walk.settles()
     walk.type(leader, "Work on a machine", "raftctl drain")
     check(not runs_nginx(leader), "it hands over")
-    walk.manual.compare("Work on a machine", walk.type_line(leader, "raftctl state"), "peers agree")
+    said = walk.type_line(leader, "raftctl state")
+    check(f"run raftctl undrain {leader.name}" in said, said)
     walk.type(leader, "Work on a machine", "raftctl undrain")
 
 
@@ -284,7 +285,7 @@ def switch_keys_on_and_upgrade(walk):
         host.enter("install", "-m640", "-graft", "/dev/stdin", KEYS, given=walk.first.read(KEYS))
     walk.put_file(bootstrap=False, keyFile="web.key", unsigned="accepted")
     walk.restart_in_turn()
-    walk.type(walk.first, "Switch signing keys on", "state")
+    check(len(walk.keys()) == 1 and None not in walk.keys(), "all sign with the key")
     walk.put_file(unsigned="refused")
     walk.restart_in_turn("Upgrade raft")
     serves_once(walk)

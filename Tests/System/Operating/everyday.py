@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Runs the commands of "Common questions" and "Hold a unit and an address", and compares their output.
+"""Follows the manual's sections on everyday work with a unit and a floating address, and compares their output.
 
 It uses three machines with a real systemd and Debian's nginx, so that the output names the manual's machines and unit.
 
-usage: questions.py BIN DEB...    (as for start.py)
+usage: everyday.py BIN DEB...    (as for start.py)
 
 Skipped, with a message, if such machines cannot be made.
 """
@@ -15,13 +15,14 @@ from hosts import Manual, run_steps, samples
 from start import ADDRESS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
-DEPLOYMENT = "How do I test a deployment on a follower?"
-RESTART = "Why does systemctl restart do nothing on a follower?"
-CERTBOT = "What about certbot, which starts nginx outside systemd?"
-TWO_CLUSTERS = "What changes once I have two clusters?"
+RESTART = "Use systemctl"
+FLOATING = "A floating address"
+DROP_INS = "The drop-ins"
+CERTBOT = "Renew certificates on the leader"
+WITNESS = "Add a witness"
 
 
-class Questions(Start):
+class Everyday(Start):
     def lead_on(self, name):
         if self.settles().name != name:
             self.type_line(self.hosts[0], f"raftctl transfer --to {name}")
@@ -43,21 +44,20 @@ class Questions(Start):
 def create_the_cluster(site):
     site.install(1, 2, 3)
     # The installation follows "Get started", whose samples start.py compares.
-    site.manual = Manual(lambda page, _: page in ("Questions.md", "UnitAndAddress.md"))
+    site.manual = Manual(lambda _, title: title in (RESTART, FLOATING, DROP_INS, CERTBOT, WITNESS))
     site.client = Client(ADDRESS)
     site.hosts[0].type(f"raftctl init web db1 db2 db3 --unit nginx --floating-ip {ADDRESS}/24")
     site.watch.hosts.append(site.hosts[0])
     site.invite("web")
     leader = site.lead_on("db1")
-    site.shows(leader, "A systemd unit", "state")
-    site.shows(leader, "A floating address", "ip ")
-    gate = site.manual.block("The drop-ins", "ini", "[Unit]")
+    site.shows(leader, FLOATING, "ip ")
+    gate = site.manual.block(DROP_INS, "ini", "[Unit]")
     check(gate in leader.enter("systemctl", "cat", "nginx").stdout, "the manual shows the real gate")
 
 
 def restart_on_a_follower(site):
     follower = site.follower()
-    check(not site.type(follower, RESTART, "restart").strip() and not runs_nginx(follower), "nothing happens")
+    check(not follower.type("systemctl restart nginx").strip() and not runs_nginx(follower), "nothing happens")
     site.shows(follower, RESTART, "status")
     follower.type("systemctl reload nginx", status=1)
     follower.type("systemctl try-reload-or-restart nginx")
@@ -73,17 +73,10 @@ def restore_a_lost_gate(site):
 
 def work_on_the_unit(site):
     leader = site.settles()
-    site.type(leader, "Work on the unit", "pause")
+    leader.type("raftctl pause && systemctl stop nginx")
     check(has_address(leader) and not runs_nginx(leader), "the paused leader keeps only the address")
-    site.type(leader, "Work on the unit", "resume")
+    leader.type("raftctl resume")
     site.settles()
-
-
-def mask_the_unit_on_a_follower(site):
-    follower = site.follower()
-    follower.type("systemctl mask nginx")
-    site.shows(site.hosts[0], "Whether a follower could start it", "check")
-    follower.type("systemctl unmask nginx")
 
 
 def run_certbot_on_the_leader_only(site):
@@ -98,17 +91,13 @@ def run_certbot_on_the_leader_only(site):
         host.type("test -e /root/ran", status=0 if host is leader else 1)
 
 
-def deploy_on_a_follower(site):
-    site.lead_on("db1")
-    follower = site.host("db2")
-    site.type(follower, DEPLOYMENT, "nginx -t")
+def try_a_version_on_a_follower(site):
+    leader, follower = site.lead_on("db1"), site.host("db2")
     follower.write("/etc/nginx/conf.d/new.conf", "nonsense\n")
-    printed = "".join(site.type_line(follower, line) for line in site.manual.commands(DEPLOYMENT, "transfer"))
-    site.manual.compare(DEPLOYMENT, printed, "failed there")
+    leader.type("raftctl rehearse db2 --yes", status=1)
+    check(site.settles() is leader, "the old version runs again")
     follower.type("rm /etc/nginx/conf.d/new.conf")
-    site.type(follower, DEPLOYMENT, "transfer")
-    # Without a health check, only a run of 5 s clears the warning about the failure.
-    time.sleep(6)
+    leader.type("raftctl rehearse db2 --yes")
 
 
 def crash_in_a_loop(site):
@@ -121,24 +110,22 @@ def crash_in_a_loop(site):
         wait(lambda earlier=earlier: nginx_processes(leader) - earlier, "systemd restarts nginx", 60)
         # This gives raftd time to see the new run, so that it counts each crash.
         time.sleep(1)
-    site.shows(leader, "Crash loops", "state")
+    site.prints(leader, "raftctl state", "the service on db1 keeps failing with status 137")
 
 
 def add_a_cluster_with_a_witness(site):
-    first, section = site.hosts[0], "Can I use only two machines?"
+    first = site.hosts[0]
     for host in site.hosts[:2]:
         host.write("/usr/local/bin/scheduler", "#!/bin/sh\nexec sleep 1000\n", 0o755)
     # The cluster web has the default port.
-    (line,) = site.manual.commands(section)
-    site.manual.compare(section, first.type(line.replace(" -- ", " --port 7002 -- ")))
+    (line,) = site.manual.commands(WITNESS)
+    site.manual.compare(WITNESS, first.type(line.replace(" -- ", " --port 7002 -- ")))
     site.invite("jobs")
-    site.shows(first, TWO_CLUSTERS, "state\n", "choose")
-    site.shows(first, TWO_CLUSTERS, "--all", "SERVICE")
+    site.prints(first, "raftctl state --all", "witness")
 
 
 STEPS = [create_the_cluster, restart_on_a_follower, restore_a_lost_gate, work_on_the_unit,
-         mask_the_unit_on_a_follower, run_certbot_on_the_leader_only, deploy_on_a_follower, crash_in_a_loop,
-         add_a_cluster_with_a_witness]
+         run_certbot_on_the_leader_only, try_a_version_on_a_follower, crash_in_a_loop, add_a_cluster_with_a_witness]
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Questions, STEPS))
+    sys.exit(run_steps(Everyday, STEPS))
