@@ -278,9 +278,16 @@ struct GuardTasksTests {
                 throw Unexpected()
             }
             let reason = "process \(process) (sleep) has not ended yet"
-            #expect(
-                tasks.addingDiagnostics(to: .lingers(Term(1))) == .lingers(Term(1), because: reason)
-            )
+            let expected = GuardReport.lingers(Term(1), because: reason)
+            // The spawn returns before the kernel has renamed the process, and the process may
+            // then wait for the disk while its program is loaded.
+            let end = Instant.now + .seconds(20)
+            while case let report = tasks.addingDiagnostics(to: .lingers(Term(1))),
+                report != expected
+            {
+                try #require(Instant.now < end, "\(report)")
+                Poll.sleep(for: .milliseconds(1))
+            }
             _ = try Self.collectEvents(&tasks, killing: true)
         }
     }

@@ -131,7 +131,8 @@ struct ProcessTests {
         let limit = generousDeadline()
         while program.state != .stopped { try #require(Instant.now < limit) }
         #expect(shell.firstStoppedInTree == program)
-        #expect(shell.state == .other)
+        // The shell may still be waiting for a page of its program.
+        while shell.state != .other { try #require(Instant.now < limit) }
         let gone = try ChildProcess(LaunchConfiguration("true"))
         while gone.id.state != .ended { try #require(Instant.now < limit) }
     }
