@@ -117,9 +117,7 @@ def add_a_cluster_with_a_witness(site):
     first = site.hosts[0]
     for host in site.hosts[:2]:
         host.write("/usr/local/bin/scheduler", "#!/bin/sh\nexec sleep 1000\n", 0o755)
-    # The cluster web has the default port.
-    (line,) = site.manual.commands(WITNESS)
-    site.manual.compare(WITNESS, first.type(line.replace(" -- ", " --port 7002 -- ")))
+    site.type(first, WITNESS)
     site.invite("jobs")
     site.prints(first, "raftctl state --all", "witness")
 

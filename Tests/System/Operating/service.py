@@ -125,7 +125,7 @@ def needs_a_name_with_two_clusters(web):
         path.write_text(json.dumps({"cluster": name, **web.settings, "peers": peers}), encoding="utf-8")
     web.expect("SeveralServices.md", TWO_CLUSTERS)
     web.prints("raftctl state --cluster web", "web runs on db1")
-    web.expect("SeveralServices.md", "Why a preferred machine is not enough", lambda: web.run("raftctl check --all"))
+    web.prints("raftctl check --all", "the priorities let 2 of 2 services pile up")
     check(web.run("raftctl metrics --here 2>/dev/null") == "", "there are no metrics without --all")
     check("raft_term{" in web.run("raftctl metrics --all --here"), "there are metrics with --all")
     jobs.unlink()

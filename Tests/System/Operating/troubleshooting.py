@@ -113,7 +113,7 @@ def the_server(test):
     follower.write("/etc/systemd/system/raftctl-serve@web.service.d/override.conf",
                    test.manual.block("Start the server", "ini"))
     follower.type("systemctl daemon-reload; systemctl start raftctl-serve@web")
-    test.shows(follower, "HTTP paths")
+    test.prints(follower, "curl -si 127.0.0.1:7080/leader", "503 Service Unavailable")
     wait(lambda: leader.enter("curl", "-fs", f"{follower.address}:7080/health").returncode == 0,
          "another machine reaches the server")
     wait(lambda: 'raft_term{cluster="web"' in test.run_cron_job(leader), "the cron job works with one cluster")
@@ -126,6 +126,7 @@ def a_health_check_fails(test):
     test.prints(leader, "raftctl state", "failed its check")
     test.shows(leader, section)
     leader.write(HEALTH, "ok\n")
+    test.prints(leader, "raftctl state", "nginx runs on")
     test.type(leader, "Clear the warning about an earlier failure")
     wait(lambda: "failedBefore" not in leader.enter("raftctl", "check", "--json").stdout, "the warning is gone")
 
