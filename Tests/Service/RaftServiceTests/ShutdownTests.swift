@@ -276,6 +276,10 @@ struct ShutdownTests {
                 "restart to use what has changed in the configuration: preempt, peers"
             ),
             (
+                .init(restartKeys: ["service"]), .warning,
+                "run the commands that raftctl update prints to use what has changed in the configuration: service"
+            ),
+            (
                 .init(logLevel: .error, restartKeys: ["peers"]), .warning,
                 "logs at level error from now on; "
                     + "restart to use what has changed in the configuration: peers"

@@ -166,10 +166,13 @@ extension LogLine {
 
     static func configurationReloaded(_ change: ConfigurationChange) -> LogLine {
         let keys = change.restartKeys.joined(separator: ", ")
+        // A plain restart could start a health check that the leader has refused.
+        let step =
+            change.isServiceOutdated ? "run the commands that raftctl update prints" : "restart"
         let sentences = [
             change.logLevel.map { "logs at level \($0.rawValue) from now on" },
             change.file.map { "uses the new file, with \($0.peers.map(\.id).sorted().asPeers)" },
-            keys.isEmpty ? nil : "restart to use what has changed in the configuration: \(keys)",
+            keys.isEmpty ? nil : "\(step) to use what has changed in the configuration: \(keys)",
         ].compactMap(\.self)
         return LogLine(
             keys.isEmpty ? .info : .warning, "configurationRead",

@@ -110,6 +110,9 @@ package struct ConfigurationChange: Hashable, Sendable {
     /// The configuration keys that have changed, but take effect only after a restart.
     package var restartKeys: [String]
 
+    /// Whether `raftctl update` or `join` has changed the service since the peer started.
+    var isServiceOutdated: Bool { restartKeys.contains("service") }
+
     /// The new settings that take effect without a restart.
     ///
     /// The value is `nil` if they have not changed.
