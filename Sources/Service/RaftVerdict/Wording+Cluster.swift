@@ -114,8 +114,9 @@ extension ClusterView {
                 + "firewall on \(machines.namesJoinedByAnd(blocked))"
         }
         let firewall = blocked.isEmpty ? "" : " and check the firewall there"
-        let lost = ", or see raftctl recover if they are gone for good"
-        return advice + firewall + (newestMembershipReport == nil ? "" : lost)
+        guard newestMembershipReport != nil else { return advice + firewall }
+        return advice + firewall + ", or see raftctl recover if they are gone for good"
+            + machines.recoveryWarning(for: reports.map(\.id))
     }
 
     /// Returns the advice for a cluster in which no member replies.
@@ -210,10 +211,27 @@ extension ClusterView {
         guard ids.contains(where: { report(of: $0)?.restartKeys == nil }) else {
             return ("\(cause) new timing", step)
         }
+        // The update has not reached every machine, perhaps because the leader has refused it.
+        if isServiceOutdated(onAnyOf: ids) {
+            return ("\(cause) new timing", Self.adviceToFinishUpdate)
+        }
         return (
             "\(cause) timing in this machine's \(fileName.printable)",
             "if that is the newer file, put it on every machine, and \(step)"
         )
+    }
+}
+
+extension MachineNames {
+    /// Returns the warning that follows any advice to recover the cluster on the given peers.
+    ///
+    /// Suppose that db4 has replaced db3, and that the old db3 starts again without reaching the
+    /// others. To db3, that looks exactly like a lost majority, so only the operator can tell. The
+    /// warning is empty if no peer answers, or for an experiment on loopback addresses.
+    package func recoveryWarning(for survivors: [NodeID]) -> String {
+        guard !survivors.isEmpty, !areLoopback(survivors) else { return "" }
+        return "; but if \(namesJoinedByOr(survivors)) was removed or replaced earlier, "
+            + "a recovery can run the service twice"
     }
 }
 

@@ -188,6 +188,8 @@ extension Verdict {
             )
         case .commandMissing:
             ("\(names) \(have) no command, and cannot run the service", sameCommand)
+        case .addressesDiffer where !view.peersWithOutdatedAddresses.isEmpty:
+            view.addressUpdateSentence(detail: detail)
         case .addressesDiffer:
             (
                 "the floating addresses differ (\(detail))",
@@ -247,14 +249,20 @@ extension Verdict {
             (
                 "\(names) \(have) been removed from the cluster, or replaced",
                 view.isInstalled
-                    ? "run raftctl leave \(view.cluster.shellQuoted) there; to rejoin instead, run raftctl update on a member"
+                    ? "to rejoin, run raftctl update on a current member, not on \(view.machines.namesJoinedByOr(ids)); "
+                        + "otherwise run raftctl leave \(view.cluster.shellQuoted) on \(names)"
                     : "stop raftd there, and use the cluster file of a member"
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging:
             ("the members are changing\(view.blockedChangeRemark)", "see raftctl members")
         case .needsRestart:
-            ("\(names) need\(s) a restart to use the reloaded \(detail)", restartAdvice(for: ids))
+            (
+                view.isServiceOutdated(onAnyOf: ids)
+                    ? "\(names) need\(s) a restart as part of an unfinished update of the service"
+                    : "\(names) need\(s) a restart to use the reloaded \(detail)",
+                restartAdvice(for: ids)
+            )
         case .serviceDiffers:
             (
                 "\(names) \(have) different options for the service than \(detail)",
@@ -264,6 +272,12 @@ extension Verdict {
             (
                 "\(names) \(have) a different \(file), but the same ids and timing",
                 spread
+            )
+        case .noVote where detail.isEmpty && ids.allSatisfy(view.mayHaveBeenReplaced):
+            (
+                "\(names) may not vote yet",
+                "wait; but if a new machine has taken that name, run raftctl leave "
+                    + "\(view.cluster.shellQuoted) on the old one"
             )
         case .noVote: ("\(names) may not vote yet", detail.isEmpty ? "wait" : "wait for \(detail)")
         case .catchingUp: ("\(names) \(are) catching up, with \(detail) to go", "wait")
@@ -350,7 +364,10 @@ extension Verdict {
         guard let leader = view.leaderReport?.id, ids.contains(leader),
             leaderServiceStatus == .running, view.serviceSuccessors.isEmpty,
             worstFinding(among: [.noSuccessor, .failedBefore]) != nil
-        else { return "restart raftd there" }
+        else {
+            return view.isServiceOutdated(onAnyOf: ids)
+                ? ClusterView.adviceToFinishUpdate : "restart raftd there"
+        }
         return
             "do not restart \(view.machines.namesJoinedByAnd([leader])) until the service works on another machine"
     }

@@ -4,6 +4,7 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import RaftCommandLine
 @testable import RaftControl
 @testable import RaftVerdict
 
@@ -51,7 +52,9 @@ struct AdviceTests {
 
     @Test("only a silent machine that is not a member yet needs an invitation")
     func invitation() throws {
-        let verdict = try installedView(of: 4, servingView().reports.dropLast()).verdict
+        var view = try installedView(of: 4, servingView().reports.dropLast())
+        view.configuration = try cluster(of: 4).digest
+        let verdict = view.verdict
         let findings = verdict.findings.filter { $0.code == .unreachable }
         #expect(findings.map(\.peers) == [[NodeID(3)], [NodeID(4)]])
         #expect(
@@ -71,7 +74,10 @@ struct AdviceTests {
         reports[1].configuration = reports[0].configuration
         let view = try installedView(of: 3, reports)
         #expect(view.codes == [.removed] && !view.verdict.passesCheck)
-        #expect(remedy(.removed, view)?.hasPrefix("run raftctl leave demo there") == true)
+        #expect(
+            remedy(.removed, view)
+                == "to rejoin, run raftctl update on a current member, not on db3; otherwise run raftctl leave demo on db3"
+        )
     }
 
     @Test("a member's old machine counts as removed, but a new disk or a moved machine does not")
@@ -113,5 +119,70 @@ struct AdviceTests {
             for index in 1...2 { $0[index].command = failed }
         }
         #expect(remedy(.needsRestart, view)?.hasPrefix("do not restart peer 1 until") == true)
+    }
+
+    @Test(
+        "a peer with new options for the service is not told to restart by hand",
+        arguments: ["service", "keyFile, service"])
+    func unfinishedUpdate(keys: String) throws {
+        verify(
+            try servingView { $0[2].restartKeys = keys }.texts,
+            are: """
+                peer 3 needs a restart as part of an unfinished update of the service: leave the \
+                restart to the commands that raftctl update has printed; if they have stopped, \
+                correct or repeat that update where you ran it
+                """)
+    }
+
+    @Test("a new timing does not lead to a restart with a service that the leader has not accepted")
+    func unfinishedUpdateOfTiming() throws {
+        var view = try servingView { $0[2].restartKeys = "electionTimeoutMilliseconds, service" }
+        view.configuration = ConfigurationDigest(
+            Membership(view.members), Timing(shortestTimeout: .seconds(1)), layout: [])
+        #expect(remedy(.otherTiming, view)?.hasPrefix("leave the restart to the commands") == true)
+    }
+
+    @Test("floating addresses that differ are put down to an update only if it explains them")
+    func addressUpdate() throws {
+        func text(outdated: [Int]) throws -> String? {
+            try servingView { reports in
+                for index in 0...2 {
+                    reports[index].command?.addresses = index == 1 ? "10.0.1.98" : "10.0.1.99"
+                }
+                for index in outdated { reports[index].restartKeys = "service" }
+            }.texts.first
+        }
+        #expect(
+            try text(outdated: [0, 2]) == """
+                an update is under way, and peers 1 and 3 keep the old floating address until they \
+                restart (10.0.1.99 on peers 1 and 3; 10.0.1.98 on peer 2): finish the update
+                """)
+        for outdated in [[], [0]] {
+            #expect(
+                try text(outdated: outdated)?.hasPrefix("the floating addresses differ") == true)
+        }
+    }
+
+    @Test("nobody is told to invite a machine that the cluster file no longer lists")
+    func formerMember() throws {
+        let view = try installedView(of: 4, servingView().reports)
+        #expect(view.listedIDs.count == 3)
+        #expect(!view.texts.joined().contains("invite"))
+    }
+
+    @Test("an old machine whose name a new one has taken is not only told to wait")
+    func replacedMachine() throws {
+        var reports = try servingView { $0[2].mayVote = false }.reports
+        #expect(try remedy(.noVote, installedView(of: 3, reports)) == "wait")
+        reports[2].leader = nil
+        #expect(
+            try remedy(.noVote, installedView(of: 3, reports))
+                == "wait; but if a new machine has taken that name, run raftctl leave demo on the old one"
+        )
+    }
+
+    @Test("the help of transfer names the command that tests the service on a machine")
+    func transferHelp() {
+        #expect(Command.transfer.syntax.explanation.contains("use raftctl rehearse MACHINE"))
     }
 }

@@ -52,14 +52,16 @@ struct FirewallAdviceTests {
 
     @Test("raftctl recover is suggested once the lease has ended, or the leader is silent")
     func lostLeader() throws {
-        let advice =
-            " and check the firewall there, or see raftctl recover if they are gone for good"
+        func advice(on survivor: String) -> String {
+            " and check the firewall there, or see raftctl recover if they are gone for good; but "
+                + "if \(survivor) was removed or replaced earlier, a recovery can run the service twice"
+        }
         let leader = try view(hiding: [2, 3]).withModifiedReports { $0.holdsLease = false }
-        #expect(leader.verdict.description.hasSuffix("bring back db2 or db3" + advice))
+        #expect(leader.verdict.description.hasSuffix("bring back db2 or db3" + advice(on: "db1")))
         let follower = try view(hiding: [1, 3]).withModifiedReports {
             $0.silentMembers = [NodeID(1)]
         }
-        #expect(follower.verdict.description.hasSuffix("bring back db1 or db3" + advice))
+        #expect(follower.verdict.description.hasSuffix("bring back db1 or db3" + advice(on: "db2")))
     }
 
     @Test("a follower that hears its leader does not claim that the service is down")

@@ -178,7 +178,8 @@ struct InvitationTests {
     @Test(
         "raftctl leave tells the operator what to do on the remaining machines, depending on the cluster's size",
         arguments: [
-            (1, "the only member"), (2, "recover --gone 1"), (3, "invite the others again"),
+            (1, "the only member"), (2, "no majority"),
+            (3, "still counts as a member. To stop the whole cluster"),
         ])
     func leaving(_ count: UInt64, _ words: String) {
         var installed = member(of: count)
@@ -239,9 +240,10 @@ struct InvitationTests {
         verify(
             member().adviceAfterLeaving(try view([.leads(4), .follows(1, 4), .nothing])),
             is: """
-                Without it, the cluster has no majority, so the service stops. On another \
-                machine, run raftctl update web with the machines that stay, and then raftctl \
-                --cluster web recover --gone 1,3.
+                Without it, the cluster has no majority, so the service stops. To stop the whole \
+                cluster, run raftctl leave web on the other machines too. To keep the cluster, run \
+                raftctl update web on another machine with the machines that stay, and then the \
+                commands that it prints.
                 """)
         verify(
             advice(member(), try view([.leads(4), .nothing, .nothing])),

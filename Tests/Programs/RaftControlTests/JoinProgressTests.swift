@@ -98,6 +98,16 @@ struct JoinProgressTests {
         #expect(try lines(.failingCheck).map { $0.hasPrefix("The cluster waits: ") } == [true])
     }
 
+    @Test("raftctl join does not wait for a dead machine that the change has just removed")
+    func removedMachine() throws {
+        let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3])
+        var view = try servingView()
+        view.configuration = view.reports[0].configuration
+        view.peers.append(
+            PeerView(peer: try cluster(of: 4).peers[3], status: .unreachable(.noRoute)))
+        #expect(progress.readinessMessages(view.verdict) == [])
+    }
+
     @Test("raftctl members lists the members by host name, and gives the path of the cluster file")
     func members() throws {
         let status = try progress(members: [1, 2, 3], answering: [1, 2, 3]).members

@@ -148,8 +148,8 @@ struct MembersTests {
             are: """
                 member other ids | member other ids | no member same
                 the members are db1 and db2
-                db3 has been removed from the cluster, or replaced: run raftctl leave demo \
-                there; to rejoin instead, run raftctl update on a member
+                db3 has been removed from the cluster, or replaced: to rejoin, run raftctl update \
+                on a current member, not on db3; otherwise run raftctl leave demo on db3
                 """)
     }
 
@@ -186,7 +186,9 @@ struct MembersTests {
         verify(
             try Replies(answering: [2], states: [lonely]).status().waitingFor,
             are: """
-                a majority of the members does not answer; start them, or see raftctl recover
+                a majority of the members does not answer; start them, or see raftctl recover \
+                if they are gone for good; but if db2 was removed or replaced earlier, a recovery \
+                can run the service twice
                 """)
         var refusing = follower(1, of: nil)
         let refusal = ChangeBlocker("peer 1 has refused its new file")
@@ -200,7 +202,9 @@ struct MembersTests {
                 .waitingFor,
             are: """
                 db1 has refused its new file
-                a majority of the members does not answer; start them, or see raftctl recover
+                a majority of the members does not answer; start them, or see raftctl recover \
+                if they are gone for good; but if db1 was removed or replaced earlier, a recovery \
+                can run the service twice
                 """)
     }
 

@@ -316,7 +316,8 @@ struct SetupCommandTests {
                 is: """
                     exit 1: nothing was changed: peer 2 does not answer (check its firewall). If \
                     db2 and db3 are off for good, run raftctl update demo db1, and then the \
-                    commands that it prints
+                    commands that it prints; but if db1 was removed or replaced earlier, a \
+                    recovery can run the service twice
                     """)
         }
     }

@@ -393,8 +393,8 @@ struct UpdateTests {
                 db2 does not answer, so a restart can cost the majority. When it is back, \
                 invite it.
                 If raftd is running on db2 and db3, check the firewall there.
-                There is no majority. Recover only if the silent machines are off. Otherwise \
-                the service runs twice.
+                There is no majority. Recover only if the silent machines are off, and this \
+                machine was not removed or replaced. Otherwise the service runs twice.
                 recover --gone db3, wait
                 db2 join
                 """)

@@ -139,6 +139,11 @@ package struct StateReport: Hashable, Sendable {
     /// comma-separated JSON keys.
     package var restartKeys: String?
 
+    /// Whether `raftctl update` or `join` has changed the service since the peer started.
+    package var isServiceOutdated: Bool {
+        restartKeys?.split { ", ".contains($0) }.contains("service") == true
+    }
+
     /// The ids of the members according to the peer's membership record.
     ///
     /// The list is empty if the peer has no such record, and takes its members from the cluster

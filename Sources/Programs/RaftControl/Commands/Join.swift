@@ -155,7 +155,7 @@ extension CommandContext {
         guard progress.members.waitingFor.isEmpty else { return progress.linesAboutMembers }
         let limit = max(min(deadline, .now + .seconds(2)), .now + .milliseconds(500))
         let view = try client.pollClusterHealth(
-            until: limit, settlingTime: .seconds(1), isGood: \.verdict.isReady
+            until: limit, settlingTime: .seconds(1), isGood: \.withoutFormerMembers.verdict.isReady
         ).view
         return progress.readinessMessages(view.verdict)
     }

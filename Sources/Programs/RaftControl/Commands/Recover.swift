@@ -28,6 +28,10 @@ extension Command {
                 service runs twice until the two sides hear from each other again. Changes that only
                 the lost machines had are gone.
 
+                A machine that was removed or replaced may not know that, and then reports a lost
+                majority if it cannot reach the others. Do not recover it while the cluster runs
+                elsewhere, because the service would run twice. Run raftctl leave there instead.
+
                 Exits with 0 once there is a leader, also if you repeat the command. It changes
                 nothing and exits with 1 if the old members still have a leader or a majority, if a
                 peer named in --gone answers, or if a remaining peer does not answer. The default
@@ -133,10 +137,11 @@ extension CommandContext {
             let ids = (gone + silent).sorted().map(\.description).joined(separator: ",")
             return "\(condition), list only the remaining peers in \(configurationPath.printable), "
                 + "reload them, and run: raftctl recover --gone \(ids)"
+                + machines.recoveryWarning(for: answering)
         }
         let operands = ([file.cluster] + answering.map(machines.name)).map(\.shellQuoted)
         return "\(condition), run raftctl update \(operands.joined(separator: " ")), and then the "
-            + "commands that it prints"
+            + "commands that it prints" + machines.recoveryWarning(for: answering)
     }
 
     /// Asks one of the `remaining` peers to continue the cluster without the members in `gone`.

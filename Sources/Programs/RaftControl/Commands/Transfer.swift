@@ -26,7 +26,8 @@ extension Command {
 
                 Without --to, it refuses to stop a working service if every other machine is known
                 to be unable to start it. It does not wait to see whether the service works after
-                the move; raftctl rehearse and raftctl drain do.
+                the move, and exits with 0 even if the service then fails there. To test the service
+                on another machine, use raftctl rehearse MACHINE.
 
                 If another machine is preferred, the service moves on to that machine after about 30
                 s, and transfer warns you. To keep the service off a machine, use raftctl drain.

@@ -175,12 +175,12 @@ struct InstalledClusterState {
         guard gone != members else {
             return "It still counts as a member, and no other one answers."
         }
-        let update = "On another machine, run raftctl update \(name) with the machines that stay"
-        guard gone.count * 2 < members.count else {
-            return
-                "Without it, the cluster has no majority, so the service stops. \(update), and then "
-                + "raftctl --cluster \(name) recover --gone \(gone.map { "\($0)" }.joined(separator: ","))."
-        }
-        return "It still counts as a member. \(update), and invite the others again."
+        let consequence =
+            gone.count * 2 < members.count
+            ? "It still counts as a member."
+            : "Without it, the cluster has no majority, so the service stops."
+        return "\(consequence) To stop the whole cluster, run raftctl leave \(name) on the other "
+            + "machines too. To keep the cluster, run raftctl update \(name) on another machine with "
+            + "the machines that stay, and then the commands that it prints."
     }
 }

@@ -51,6 +51,7 @@ struct JoinProgress {
     ///
     /// The result is empty if the cluster is ready.
     func readinessMessages(_ verdict: Verdict) -> [String] {
+        let verdict = verdict.view.withoutFormerMembers.verdict
         var lines: [String] = []
         var isSettling = false
         let outdated = members.uninvitedPeers(excluding: ownID).outdated
@@ -89,6 +90,18 @@ struct JoinProgress {
             "Still to invite: \(members.machines.namesJoinedByAnd(ids)). "
                 + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"
         ]
+    }
+}
+
+extension ClusterView {
+    /// This view without the peers that are neither members nor in the cluster file.
+    ///
+    /// Suppose that db4 joins in place of the dead db3. Its `join` learns of db3 while db3 is still
+    /// a member, and the client goes on querying db3 after the change.
+    var withoutFormerMembers: ClusterView {
+        var view = self
+        view.peers = peers.filter { members.contains($0.id) || listedIDs.contains($0.id) }
+        return view
     }
 }
 

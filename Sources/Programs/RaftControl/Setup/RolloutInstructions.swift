@@ -37,8 +37,8 @@ struct RolloutInstructions {
         }
         if !plan.lostMembers.isEmpty {
             lines.append(
-                "There is no majority. Recover only if the silent machines are off. Otherwise "
-                    + "the service runs twice.")
+                "There is no majority. Recover only if the silent machines are off, and this "
+                    + "machine was not removed or replaced. Otherwise the service runs twice.")
         }
         return lines
     }

@@ -149,8 +149,9 @@ struct MembersStatus {
         if !hasMajority, !isLeaderHeard {
             reasons.append(
                 ChangeBlocker(
-                    "a majority of the members does not answer; start them, or see raftctl recover")
-            )
+                    "a majority of the members does not answer; start them, or see raftctl recover "
+                        + "if they are gone for good"
+                        + machines.recoveryWarning(for: answeringPeers)))
         } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
             reasons.append(
                 ChangeBlocker("there is a leader, but too few members answer this machine"))

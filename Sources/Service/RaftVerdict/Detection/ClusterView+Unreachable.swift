@@ -30,7 +30,17 @@ extension ClusterView {
     /// Returns whether a silent peer is not a member yet, so that its machine probably has no
     /// `raftd` to start.
     func needsInvitation(_ id: NodeID) -> Bool {
-        isInstalled && !members.contains(id) && !peersPossiblyBehindFirewall(among: [id]).isEmpty
+        isInstalled && listedIDs.contains(id) && !members.contains(id)
+            && !peersPossiblyBehindFirewall(among: [id]).isEmpty
+    }
+
+    /// Returns whether a peer without a vote may be an old machine whose name a new one has taken.
+    ///
+    /// No leader sends to such a machine. Its report looks like that of a new disk that the leader
+    /// has not reached yet, so the advice has to cover both.
+    func mayHaveBeenReplaced(_ id: NodeID) -> Bool {
+        guard isInstalled, let peer = report(of: id) else { return false }
+        return peer.leader == nil && !peer.members.isEmpty
     }
 
     /// One finding for each group of unreachable peers that need the same advice.
