@@ -4,17 +4,19 @@ internal import RaftWire
 
 extension ClusterClient {
     /// Returns the indices of the peers that are reachable with short datagrams but not with long
-    /// ones.
+    /// ones, and of the peers that the test cannot judge because they answer neither.
     ///
     /// The test uses a request for metrics, which has the maximum length and gets a reply that is
     /// nearly as long. That exercises both directions, and works with peers of every release.
     package func peersLosingLongDatagrams(among indices: [Int], timeout: Duration) throws
-        -> [Int]
+        -> (losing: [Int], silent: [Int])
     {
         var long = RetryPolicy(retries: [.milliseconds(100)], pollInterval: nil)
         long.shortensRetries = false
-        let silent = Set(indices).subtracting(try respondingPeers(among: indices, long, timeout))
-        return try respondingPeers(among: indices.filter(silent.contains), .once, timeout)
+        let passing = try respondingPeers(among: indices, long, timeout)
+        let others = indices.filter { !passing.contains($0) }
+        let losing = try respondingPeers(among: others, .once, timeout)
+        return (losing, others.filter { !losing.contains($0) })
     }
 
     private func respondingPeers(

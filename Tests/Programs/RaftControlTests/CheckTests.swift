@@ -57,4 +57,47 @@ struct CheckTests {
             #expect(peers.transcript("check --timeout 20s").contains("! a single peer survives no"))
         }
     }
+
+    @Test("raftctl check passes with a warning if the followers are still testing their path")
+    func unfinishedPathTest() throws {
+        try withFakePeers { peers in
+            peers.change {
+                $0.editReport = { $0.membersBeingProbed = $0.id == NodeID(2) ? [NodeID(3)] : [] }
+                // Peer 2 answers only once, because a later reply would show that the path is cut.
+                $0.onQuery = { state, _, query in
+                    let count = state.receivedQueries.count { $0.peer == 2 && $0.query == .paths }
+                    state.silent = query == .paths && count > 1 ? [2] : []
+                }
+            }
+            let warning =
+                "the test of whether peer 2 can reach all other peers did not finish in time: "
+                + "run check again with a longer --timeout"
+            let text = peers.transcript("check --timeout 1s")
+            #expect(text.contains("\n! \(warning)\n✓ peer 1 leads"), "\(text)")
+            #expect(!text.contains("exit "))
+            peers.change { $0.receivedQueries = [] }
+            verify(
+                peers.transcript("check --timeout 1s --json"),
+                is: """
+                    {"ok":true,"findings":[],"unfinishedTests":[
+                      {"test":"paths","peers":[2],"text":"\(warning)"}
+                    ]}
+                    """)
+        }
+    }
+
+    @Test("raftctl check passes with a warning if a peer falls silent before the large datagrams")
+    func unfinishedDatagramTest() throws {
+        try withFakePeers { peers in
+            peers.change {
+                $0.onQuery = { state, _, query in
+                    if case .metrics = query { state.silent = [3] }
+                }
+            }
+            let text = peers.transcript("check --timeout 1s")
+            let warning = "! the test of large datagrams did not finish, because peer 3 stopped"
+            #expect(text.contains(warning), "\(text)")
+            #expect(!text.contains("exit "))
+        }
+    }
 }

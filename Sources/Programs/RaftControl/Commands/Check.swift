@@ -23,7 +23,7 @@ extension Command {
                 from this machine carries large datagrams and is fast enough for the cluster's
                 timing. It also checks that the service runs, and that it could move if its machine
                 were lost. A small cluster, a drained peer and an upcoming upgrade are only
-                warnings.
+                warnings. So is a test that could not finish within --timeout.
 
                 With --all, it also looks for clusters that share a name or a port, and for
                 priorities that would put too many services on one machine if another machine
@@ -31,20 +31,23 @@ extension Command {
                 """,
             flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in
-        let (verdict, checklist) = try context.checkCluster(context.makeClient())
+        let (verdict, unfinished, checklist) = try context.checkCluster(context.makeClient())
         try context.write(
-            json: verdict.json + "\n", lines: checklist.lines.wrapped(to: context.console.width))
+            json: verdict.json(unfinishedTests: unfinished) + "\n",
+            lines: checklist.lines.wrapped(to: context.console.width))
         return verdict.passesCheck ? .done : .no
     }
 }
 
 extension CommandContext {
-    /// Runs all checks on one cluster, and returns the verdict on its health and the checklist to
-    /// print.
+    /// Runs all checks on one cluster, and returns the verdict on its health, the tests that did
+    /// not finish, and the checklist to print.
     ///
     /// The checklist begins with the checks that passed, continues with the findings, and ends with
     /// a summary.
-    func checkCluster(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
+    func checkCluster(_ client: ClusterClient) throws
+        -> (verdict: Verdict, unfinished: [UnfinishedTest], checklist: Checklist)
+    {
         let file = client.configuration
         try client.resolveNames(until: deadline)
         var extraFindings =
@@ -78,17 +81,23 @@ extension CommandContext {
         }
         // Allow enough time for at least ten attempts, so that random packet loss does not look
         // like a path that drops long datagrams.
-        extraFindings += try client.peersLosingLongDatagrams(
+        let (losing, silent) = try client.peersLosingLongDatagrams(
             among: view.peers.indices.filter { view.peers[$0].report != nil },
-            timeout: max(timeout, .seconds(1))
-        ).map { Finding(.narrowPath, [view.peers[$0].id]) }
+            timeout: max(timeout, .seconds(1)))
+        extraFindings += losing.map { Finding(.narrowPath, [view.peers[$0].id]) }
         let verdict = Verdict(
             view, adding: extraFindings + view.slowRoundTripFindings(roundTrips, file.timing))
         for finding in verdict.findings {
             checklist.addLine(finding.severity.mark, verdict.text(of: finding))
         }
+        let unfinished = [
+            UnfinishedTest(
+                .paths, peers: verdict.worstFinding(among: [.pathsUntried])?.peers ?? []),
+            UnfinishedTest(.largeDatagrams, peers: silent.map { view.peers[$0].id }),
+        ].compactMap(\.self)
+        for test in unfinished { checklist.addLine(.doubtful, test.text(view.machines)) }
         checklist.addLine(verdict.problems.first?.severity.mark ?? .good, verdict.summaryWithCause)
-        return (verdict, checklist)
+        return (verdict, unfinished, checklist)
     }
 
     /// Returns the errors and warnings that follow from the cluster file alone.

@@ -56,14 +56,22 @@ extension Verdict {
     }
 
     /// The output of `raftctl check --json`.
-    var json: String {
+    ///
+    /// The field `unfinishedTests` is present only if there is such a test.
+    func json(unfinishedTests: [UnfinishedTest]) -> String {
         let list = JSONWriter.multilineArray(findings) { finding, json in
             json.write(finding.code.rawValue, "code")
             json.write("\(finding.severity)", "severity")
             json.write(finding.peers.map(\.number), "peers")
             json.write(text(of: finding), "text")
         }
-        return #"{"ok":\#(passesCheck),"findings":\#(list.dropLast())}"#
+        let tests = JSONWriter.multilineArray(unfinishedTests) { test, json in
+            json.write(test.kind.rawValue, "test")
+            json.write(test.peers.map(\.number), "peers")
+            json.write(test.text(view.machines), "text")
+        }
+        let unfinished = unfinishedTests.isEmpty ? "" : #","unfinishedTests":\#(tests.dropLast())"#
+        return #"{"ok":\#(passesCheck),"findings":\#(list.dropLast())\#(unfinished)}"#
     }
 
     /// An explanation of why the store cannot commit any entry, if disk problems are the cause.
