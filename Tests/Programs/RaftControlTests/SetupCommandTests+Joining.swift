@@ -79,6 +79,7 @@ extension SetupCommandTests {
                 is: """
                     This machine has reloaded raftd@demo as db1.
                     Added: --check-command false
+                    The new health check is untried on this machine, because of --untried-check.
                     The change of the service needs a restart, on one machine at a time, the \
                     leader last. Unless you are running the commands that raftctl update has \
                     printed, run: ssh db1 systemctl restart raftd@demo
@@ -113,6 +114,29 @@ extension SetupCommandTests {
                     ~ /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf root:644
                     + /run/raftctl/run1 root:644
                     """)
+        }
+    }
+
+    @Test("init and join say why they have not tried a new health check")
+    func untriedCheck() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.set("ActiveState", of: "app", to: "active")
+            let cases = [
+                ("--unit other --check-command false", "its service does not run here"),
+                (
+                    "--unit app --floating-ip 10.8.0.9 --check-command 10.8.0.9",
+                    "this machine does not have 10.8.0.9 yet"
+                ),
+                ("--unit app --check-command raftctl", "it needs the cluster"),
+            ]
+            for (options, reason) in cases {
+                let created = try machine.run("init demo db1 --dry-run \(options)")
+                #expect(created.contains("the health check is untried, because \(reason);"))
+                let invitation = try FakeMachine.invitation("db1 db2 db3 \(options)")
+                let joined = try machine.run("join --dry-run", input: invitation.text)
+                #expect(joined.contains("is untried on this machine, because \(reason)."))
+            }
         }
     }
 

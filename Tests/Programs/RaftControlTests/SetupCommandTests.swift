@@ -213,6 +213,8 @@ struct SetupCommandTests {
             verify(
                 try machine.run("init demo db1 \(options) -- app"),
                 is: """
+                    raftctl: the health check is untried, because its service does not run here; \
+                    if it does not pass once the service has started, init undoes its changes
                     raftctl: waiting for the service to start and pass its health check
                     raftctl: the time is up after 700 ms
                     raftctl: the health check fails with status 1

@@ -115,7 +115,13 @@ extension Command {
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
         trial.knownChecks = []
-        if trial.decision == .run {
+        switch trial.decision {
+        case .notNew: break
+        case .skip(let reason):
+            context.console.printNotice(
+                "the health check is untried, because \(reason); if it does not pass once the "
+                    + "service has started, init undoes its changes")
+        case .run:
             let failure = try installation.runHealthCheck(
                 of: setup.service, id: id, in: setup.configuration, nil)
             try interruptions.throwIfInterrupted()

@@ -79,10 +79,11 @@ extension CommandContext {
             throw CommandError(blocker)
         }
         let setup = try installation.validateSetup(invitation.files)
-        try verifyNewHealthCheck(of: setup, on: installation, view)
+        let untriedCheckNotice = try verifyNewHealthCheck(of: setup, on: installation, view)
         let facts = try installation.readMachineFacts(for: setup)
         var outcome = SetupOutcome(
             installing: setup, over: try? installation.readSharedFiles(), on: facts, view)
+        outcome.untriedCheckNotice = untriedCheckNotice
         if facts.peer == nil { outcome.isChanged = true }
         let plan = SetupPlan.joining(invitation, setup, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
@@ -93,10 +94,12 @@ extension CommandContext {
     ///
     /// Nothing is run if this machine already knows the check. The trial is also skipped if it
     /// cannot work here, for example because the service does not run on this machine.
+    ///
+    /// - Returns: A line for the operator if the check is new and was not tried.
     private func verifyNewHealthCheck(
         of setup: ValidatedSetup, on installation: Installation, _ view: ClusterView?
-    ) throws {
-        guard setup.service.options.check != nil else { return }
+    ) throws -> String? {
+        guard setup.service.options.check != nil else { return nil }
         var report = view?.report(of: setup.id)
         // A busy leader may have missed the first, short query. Ask again, or the health check
         // would go untested.
@@ -106,12 +109,16 @@ extension CommandContext {
             }
             report = secondView?.report(of: setup.id)
         }
+        switch try installation.gatherTrialInputs(for: setup.service, report, arguments).decision {
+        case .notNew: return nil
+        case .skip(let reason):
+            return "The new health check is untried on this machine, because \(reason)."
+        case .run: break
+        }
         guard
-            try installation.gatherTrialInputs(for: setup.service, report, arguments).decision
-                == .run,
             let failure = try installation.runHealthCheck(
                 of: setup.service, id: setup.id, in: setup.configuration, report)
-        else { return }
+        else { return nil }
         var remedy =
             "Correct it on the inviting machine with raftctl update \(installation.paths.name) "
             + "--check-command COMMAND, and run the commands that it prints"

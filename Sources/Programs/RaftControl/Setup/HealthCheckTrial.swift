@@ -27,8 +27,8 @@ struct HealthCheckTrial {
 
         /// The check is new, but is accepted without a trial.
         ///
-        /// `reason` is shown to the operator, after the words "The new health check is untried,
-        /// because".
+        /// `reason` is shown to the operator, after words such as "The new health check is
+        /// untried, because".
         case skip(reason: String)
     }
 

@@ -52,6 +52,9 @@ struct SetupOutcome {
     /// The settings that the command removes, adds or resets, with one line per setting.
     var differences: [String] = []
 
+    /// The line with which `join` says that it has accepted a new health check without a trial.
+    var untriedCheckNotice: String?
+
     /// The warnings of `raftd --check`, with one sentence per element.
     var preflightWarnings: [String] = []
 
@@ -73,12 +76,13 @@ struct SetupOutcome {
         let name = isListed ? " as \(machineName)" : ""
         let done =
             "This machine has \(wasPeerRunning ? "reloaded" : "started") raftd@\(paths.name)\(name)."
-        return [done] + differences + [restartAdvice, leaveAdvice].compactMap(\.self) + warnings
+        return [done] + differences
+            + [untriedCheckNotice, restartAdvice, leaveAdvice].compactMap(\.self) + warnings
     }
 
     /// The lines that `join --dry-run` prints after the list of planned steps.
     var dryRunLines: [String] {
-        differences + [restartAdvice].compactMap(\.self) + validationWarnings
+        differences + [untriedCheckNotice, restartAdvice].compactMap(\.self) + validationWarnings
     }
 
     /// The warnings that apply even if nothing is changed, so that a dry run prints them too.
