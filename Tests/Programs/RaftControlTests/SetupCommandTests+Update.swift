@@ -158,6 +158,56 @@ extension SetupCommandTests {
         }
     }
 
+    @Test("a failed join or update says which unit keeps its new gate, and what to do")
+    func remainingGate() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.shell("touch fails.enable")
+            let invitation = try FakeMachine.invitation("db1 db2 db3 --unit app")
+            verify(
+                try machine.run("join", input: invitation.text),
+                is: """
+                    raftctl: app.service keeps its new gate, so that it cannot run on two \
+                    machines. Only the cluster can start it here now. Fix the error below, and \
+                    run this command again
+                    exit 1: systemctl enable --no-reload raftd@demo.service: cannot enable
+                    """)
+            try machine.shell("rm fails.enable")
+            try machine.install("db1 db2 db3 --unit app")
+            try machine.shell("touch fails.enable")
+            verify(
+                try machine.run("update demo --unit app --unit pod"),
+                is: """
+                    raftctl: the earlier files are restored
+                    raftctl: pod.service keeps its new gate, so that it cannot run on two \
+                    machines. Only the cluster can start it here now. Fix the error below, and \
+                    run this command again
+                    raftctl: to use pod.service without the cluster instead, make sure that the \
+                    cluster does not run it on another machine, and run: rm \
+                    /etc/systemd/system/pod.service.d/raft-demo.conf && systemctl daemon-reload
+                    exit 1: systemctl enable --no-reload raftd@demo.service: cannot enable
+                    """)
+        }
+    }
+
+    @Test("update warns if a new timing keeps it from trying a new service")
+    func timingAndService() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 db2 db3 -- app")
+            try machine.startPeerProcess("--on-exit resign -- app")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            func warns(_ options: String) throws -> Bool {
+                try machine.run("update demo --timeout 20s --dry-run \(options)")
+                    .contains("and then change the timing in a second update.\nYou would then run:")
+            }
+            #expect(try warns("--election-timeout 1s -- other"))
+            #expect(try !warns("--election-timeout 1s"))
+            #expect(try !warns("-- other"))
+        }
+    }
+
     @Test("update leaves the machine as it was if it refuses a change, or fails")
     func updateRefusals() async {
         await #expect(processExitsWith: .success) {
@@ -195,13 +245,16 @@ extension SetupCommandTests {
                 try update("--unit raftd@web"),
                 is: "exit 78: raftd@web.service is a peer, and not a service")
             verify(
+                try update("db4"),
+                is: "exit 1: the file keeps none of the members; change them in two steps")
+            verify(
                 try update("--without grace --grace 5s"),
                 is: "exit 64: grace is both given and removed")
             try machine.shell("touch fails.enable")
             verify(
                 try update("--prefer db2 --grace 5s"),
                 is: """
-                    raftctl: the earlier files are restored; a unit that got a gate keeps it
+                    raftctl: the earlier files are restored
                     exit 1: systemctl enable --no-reload raftd@demo.service: cannot enable
                     $ systemctl enable --no-reload raftd@demo.service
                     $ systemctl daemon-reload

@@ -208,7 +208,7 @@ extension CommandContext {
         let rollout = RolloutInstructions(
             name: installation.paths.name, plan: rolloutPlan,
             isCheckWaived: arguments.has(.untriedCheck),
-            hasCheck: files.service.options.check != nil,
+            hasCheck: files.service.options.check != nil, isServiceNew: isServiceNew,
             revertingArguments: setup.files.argumentsToRevert(to: old.withRunningService(on: facts))
         )
 

@@ -22,10 +22,13 @@ struct RolloutInstructions {
     /// Whether the service has a health check that the leader's `join` may refuse.
     var hasCheck = false
 
+    /// Whether the update changes the service's definition.
+    var isServiceNew = false
+
     /// The arguments with which `update` restores the earlier settings, quoted for a shell.
     var revertingArguments: [String] = []
 
-    /// The warnings about machines that do not answer.
+    /// The warnings about machines that do not answer, and about a service that goes untried.
     var warnings: [String] {
         var lines = plan.silentMembers.map {
             "\(host(of: $0)) does not answer, so a restart can cost the majority. When it is back, invite it."
@@ -39,6 +42,13 @@ struct RolloutInstructions {
             lines.append(
                 "There is no majority. Recover only if the silent machines are off. Otherwise "
                     + "the service runs twice.")
+        }
+        if isServiceNew, plan.skipsServiceTrial {
+            lines.append(
+                "Warning: the timing changes too, so the commands below do not try the new service "
+                    + "before they stop the old one. It is safer to use two updates: run update "
+                    + "with the earlier --election-timeout, run the commands that it prints, and "
+                    + "then change the timing in a second update.")
         }
         return lines
     }

@@ -195,6 +195,10 @@ struct RolloutPlan {
 
     // MARK: A new timing
 
+    /// Whether a new timing prevents the move that would otherwise try the service on another
+    /// machine before the leader restarts.
+    var skipsServiceTrial: Bool { changesTiming && leader.map(mustMoveService) == true }
+
     private var changesTiming: Bool { answeringPeers.contains(where: usesOldTiming) }
 
     private func usesOldTiming(_ id: NodeID) -> Bool {

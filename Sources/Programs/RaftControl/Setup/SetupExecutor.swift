@@ -55,7 +55,7 @@ struct SetupExecutor {
                 // service, and both remove the cluster. They must remove its files even if such a
                 // step fails, so that error is reported at the end.
                 guard step.restoresStandaloneService else {
-                    throw try self.performUndo(undo, after: error)
+                    throw try self.performUndo(undo, keeping: plan.newGates, after: error)
                 }
                 restoreErrors.append("\(error)")
             }
@@ -68,20 +68,22 @@ struct SetupExecutor {
 
     /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
     /// operator.
-    private func performUndo(_ undo: SetupPlan.UndoStrategy, after error: any Error) throws
-        -> any Error
-    {
+    private func performUndo(
+        _ undo: SetupPlan.UndoStrategy, keeping gates: [UnitGate], after error: any Error
+    ) throws -> any Error {
         switch undo {
         case .nothing:
+            explainRemainingGates(gates, areFilesRestored: false)
             return error
         case .restoreFiles(let steps):
             do {
                 for step in steps { try perform(step) }
-                console.printNotice(
-                    "the earlier files are restored; a unit that got a gate keeps it")
+                console.printNotice("the earlier files are restored")
+                explainRemainingGates(gates, areFilesRestored: true)
             } catch let undoError {
                 console.printNotice(
                     "cannot restore the earlier files: \(undoError); run the command again")
+                explainRemainingGates(gates, areFilesRestored: false)
             }
             return error
         case .undoInit(let kept):
@@ -92,6 +94,24 @@ struct SetupExecutor {
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
                 "this machine is as it was; you can run init again", status: ExitStatus(error))
+        }
+    }
+
+    /// Tells the operator which units a failed `join` or `update` leaves unable to start.
+    ///
+    /// Removing a gate is suggested only if the earlier files are restored. Otherwise the peer's
+    /// drop-in may already name the unit, and the peer needs the gate.
+    private func explainRemainingGates(_ gates: [UnitGate], areFilesRestored: Bool) {
+        for gate in gates where FileUtilities.exists(gate.dropInPath) {
+            console.printNotice(
+                "\(gate.unit) keeps its new gate, so that it cannot run on two machines. Only the "
+                    + "cluster can start it here now. Fix the error below, and run this command again"
+            )
+            guard areFilesRestored else { continue }
+            console.printNotice(
+                "to use \(gate.unit) without the cluster instead, make sure that the cluster does "
+                    + "not run it on another machine, and run: rm \(gate.dropInPath.shellQuoted) "
+                    + "&& systemctl daemon-reload")
         }
     }
 

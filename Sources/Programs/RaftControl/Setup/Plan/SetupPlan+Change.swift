@@ -121,20 +121,23 @@ extension SetupPlan {
     )
         -> SetupPlan
     {
-        let newGates = units.map(facts.gateDropInPath).filter { facts.files[$0] == nil }
+        let newGates = units.map { UnitGate($0, cluster: facts.cluster) }
+            .filter { facts.files[$0.dropInPath] == nil }
         var undo: [SetupStep] = []
         for step in steps.prefix(while: { $0 != .commit }) {
             switch step {
             case .writeNote:
                 undo.append(.restore(facts.paths.note, facts.files[facts.paths.note]))
-            case .write(let path, _, _, _) where !newGates.contains(path):
+            case .write(let path, _, _, _) where !newGates.map(\.dropInPath).contains(path):
                 undo.append(.restore(path, facts.files[path]))
             case .remove(let path) where facts.files[path] != nil:
                 undo.append(.restore(path, facts.files[path]))
             default: break
             }
         }
-        return SetupPlan(steps: steps, undo: .restoreFiles(undo.reversed() + [.reloadSystemd]))
+        return SetupPlan(
+            steps: steps, undo: .restoreFiles(undo.reversed() + [.reloadSystemd]),
+            newGates: newGates)
     }
 }
 

@@ -59,6 +59,9 @@ struct SetupPlan: Equatable {
     var steps: [SetupStep]
     var undo = UndoStrategy.nothing
 
+    /// The gates that `join` or `update` adds, which stay even if a later step fails.
+    var newGates: [UnitGate] = []
+
     /// Returns the lines with which `--dry-run` describes the steps, without duplicates.
     func dryRunLines(_ paths: SetupPaths) -> [String] {
         var seen: Set<String> = []
