@@ -168,19 +168,25 @@ extension StoreProblem {
 }
 
 extension StoreHTTPHandler {
-    /// The raw bytes of the 403 response for a process that is not allowed to connect to the
-    /// store's socket.
-    package static let forbiddenResponse: [UInt8] = {
-        let problem = StoreProblem(
-            .forbidden,
-            "only the guarded command and what it started, root, and the user of raftd may connect")
+    /// Returns the raw bytes of the 403 response for a process that is not allowed to connect to
+    /// the store's socket.
+    ///
+    /// A process that `raftd` cannot see in `/proc` may well belong to the service, so it is told
+    /// why it was not recognized.
+    package static func forbiddenResponse(isClientVisible: Bool) -> [UInt8] {
+        let rule =
+            "only the guarded command and what it started, root, and the user of raftd may connect"
+        let cause =
+            "; raftd cannot see this process in /proc, probably because of hidepid or "
+            + "ProtectProc=, so if it belongs to the service, run it as root or as the user of raftd"
+        let problem = StoreProblem(.forbidden, isClientVisible ? rule : rule + cause)
         let body = problem.json + [UInt8(ascii: "\n")]
         let lines = [
             "HTTP/1.1 403 Forbidden", "Content-Type: application/json",
             "Content-Length: \(body.count)", "Connection: close",
         ]
         return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
-    }()
+    }
 }
 
 extension Limits {

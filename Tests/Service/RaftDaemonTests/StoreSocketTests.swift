@@ -127,6 +127,21 @@ struct StoreSocketTests {
         }
     }
 
+    @Test(
+        "a rejected client is told about hidepid only if raftd cannot see it",
+        arguments: [true, false])
+    func hiddenClient(isHidden: Bool) throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try FileDescriptor(connectedTo: directory.file("3"))
+        _ = try socket.receiveRequests(
+            from: { _ in false }, isVisible: { $0.isVisible && !isHidden }, at: .now)
+        guard case .bytes(let bytes) = try client.read(maximumBytes: 4_096) else {
+            throw Unexpected()
+        }
+        #expect(String(decoding: bytes, as: UTF8.self).contains("hidepid") == isHidden)
+    }
+
     @Test("at most 16 unauthorized clients stay connected, each for at most five seconds")
     func manyUnauthorizedClients() async {
         await #expect(processExitsWith: .success) {

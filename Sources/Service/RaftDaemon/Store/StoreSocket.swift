@@ -64,8 +64,8 @@ final class StoreSocket {
     /// The descriptor that becomes readable when a client has connected or sent something.
     var descriptor: CInt { sockets.descriptor }
 
-    /// The latest time at which `receiveRequests(from:isCommand:at:)` must be called, even if no
-    /// client sends anything.
+    /// The latest time at which `receiveRequests(from:isCommand:isVisible:at:)` must be called,
+    /// even if no client sends anything.
     var deadline: Instant? {
         (handler.deadline ?? sockets.deadline ?? rejectedClients.first?.closeTime)?
             .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.closeTime)
@@ -77,11 +77,13 @@ final class StoreSocket {
     ///
     /// `isAdmitted` decides whether a client may use the store. `isCommand` recognizes the
     /// processes of the service's command, which are the only clients that may ask to lead.
+    /// `isVisible` only chooses the explanation for a rejected client.
     ///
     /// - Throws: `SystemError` if the system has no memory for another connection.
     func receiveRequests(
         from isAdmitted: (UnixSocketClient) -> Bool,
         isCommand: (UnixSocketClient) -> Bool = { _ in false },
+        isVisible: (UnixSocketClient) -> Bool = { $0.isVisible },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
         rejectedClients.removeAll { $0.closeTime <= now }
@@ -90,7 +92,7 @@ final class StoreSocket {
         var connectionNumbers = isDue ? handler.server.connectionNumbers : []
         connectionNumbers += try sockets.acceptAndReceive(into: &handler.server, at: now) {
             () throws(SystemError) in
-            try acceptConnection(isAdmitted, at: now)
+            try acceptConnection(isAdmitted, isVisible, at: now)
         }
         handler.advance(to: now)
         let inputs = handler.parseWaitingRequests(at: now) {
@@ -107,11 +109,15 @@ final class StoreSocket {
     /// response. The connection is never read, and does not count toward the limit for admitted
     /// clients.
     private func acceptConnection(
-        _ isAdmitted: (UnixSocketClient) -> Bool, at now: Instant
+        _ isAdmitted: (UnixSocketClient) -> Bool, _ isVisible: (UnixSocketClient) -> Bool,
+        at now: Instant
     ) throws(SystemError) -> FileDescriptor? {
         guard let stream = try listener.accept() else { return nil }
-        if let client = UnixSocketClient(of: stream), isAdmitted(client) { return stream }
-        _ = try? stream.write(StoreHTTPHandler.forbiddenResponse[...])
+        let client = UnixSocketClient(of: stream)
+        if let client, isAdmitted(client) { return stream }
+        let response = StoreHTTPHandler.forbiddenResponse(
+            isClientVisible: client.map(isVisible) ?? false)
+        _ = try? stream.write(response[...])
         stream.shutDownWriting()
         if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }
         rejectedClients.append(RejectedClient(stream, closeTime: now + Self.rejectedClientTimeout))

@@ -87,6 +87,11 @@ package struct UnixSocketClient: Hashable, Sendable {
     /// Whether the client runs as root or as the same user as the current process.
     package var isPrivileged: Bool { user == 0 || user == geteuid() }
 
+    /// Whether the current process can see the client in `/proc`.
+    ///
+    /// The mount option `hidepid` hides the processes of other users.
+    package var isVisible: Bool { process?.state != nil }
+
     /// Whether the current process has permission to kill the client.
     package var isKillable: Bool { (try? process?.send(signalNumber: 0)) != nil }
 
