@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftPOSIX
 import RaftDaemon
+import RaftResources
 import RaftStorage
 
 /// Checks whether the peer could also start under `raftd@.service`.
@@ -20,6 +21,12 @@ extension Preflight {
             checkDaemonUserAccess("run", "-x", path)
         }
         checkForOtherDataDirectories()
+        if let installed = runOptions.installedService,
+            case .success(let service) = installed.options,
+            let warning = installed.unit.stopTimeoutWarning(grace: service.grace)
+        {
+            report.add(.doubtful, warning)
+        }
         if !ThisProcess.mayStartUnkillableChildren,
             runScript(Self.lacksKillCapabilityScript, runOptions.configurationPath)
         {

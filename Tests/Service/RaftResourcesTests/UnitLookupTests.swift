@@ -93,6 +93,11 @@ struct UnitLookupTests {
         }
         #expect(peer([:])?.arguments == ["--", "$A", "a${B}", "$C", "a$D"])
         #expect(peer(["ExecStart": command("/bin/sh -c raftd")]) == nil)
+        let minute = try #require(peer(["TimeoutStopUSec": .number(60_000_000)]))
+        #expect(minute.stopTimeoutWarning(grace: .seconds(10)) == nil)
+        #expect(minute.stopTimeoutWarning(grace: .seconds(11))?.contains("Sec=61 in") == true)
+        let unlimited = try #require(peer(["TimeoutStopUSec": .number(.max)]))
+        #expect(unlimited.stopTimeoutWarning(grace: .seconds(11)) == nil)
         let path: Settings = ["Environment": ["PATH=/old", "PATH=/a:/b"]]
         let cases: [(Settings, program: String, [String]?)] = [
             (path, "app", ["/a/app", "/b/app"]), (path, "$C", ["/a/$C", "/b/$C"]),

@@ -187,7 +187,7 @@ struct ServiceDefinition: Equatable {
     /// exceeds 10 s.
     private var timeoutSettings: [String] {
         guard options.plannedGrace > .seconds(10) else { return [] }
-        let seconds = options.plannedGrace.components.seconds + 50
+        let seconds = (options.plannedGrace + PeerUnit.stopMargin).components.seconds
         // The start needs more time too, because `raftd` begins by stopping a unit that is already
         // running.
         return ["TimeoutStopSec=\(seconds)"]

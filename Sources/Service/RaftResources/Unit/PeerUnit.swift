@@ -36,6 +36,19 @@ package struct PeerUnit: Sendable {
         }
     }
 
+    /// The time that the unit needs for a stop in addition to the service's stop timeout, for the
+    /// cleanup and for hooks that hang.
+    package static let stopMargin = Duration.seconds(50)
+
+    /// Returns a warning if systemd could kill `raftd` before a service with the stop timeout
+    /// `grace` has stopped.
+    package func stopTimeoutWarning(grace: Duration) -> String? {
+        let needed = (grace + Self.stopMargin).components.seconds
+        guard settings["TimeoutStopUSec"].number / 1_000_000 < needed else { return nil }
+        return "systemd can kill raftd before the service has stopped, because TimeoutStopSec= of "
+            + "\(name) is too short for --grace; set TimeoutStopSec=\(needed) in its drop-in"
+    }
+
     /// The name of the drop-in in which `raftctl` sets the service.
     package static let setupDropInName = "50-raftctl.conf"
 
