@@ -137,6 +137,10 @@ extension SetupCommandTests {
                 let joined = try machine.run("join --dry-run", input: invitation.text)
                 #expect(joined.contains("is untried on this machine, because \(reason)."))
             }
+            let checkedEverywhere = try FakeMachine.invitation(
+                "db1 db2 db3 --floating-ip 10.8.0.9 --check-command false")
+            let joined = try machine.run("join --dry-run", input: checkedEverywhere.text)
+            #expect(joined.contains("Would start") && !joined.contains("untried"))
         }
     }
 

@@ -3,6 +3,7 @@ internal import RaftAuthentication
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftGuard
 internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
@@ -83,7 +84,10 @@ extension CommandContext {
         let facts = try installation.readMachineFacts(for: setup)
         var outcome = SetupOutcome(
             installing: setup, over: try? installation.readSharedFiles(), on: facts, view)
-        outcome.untriedCheckNotice = untriedCheckNotice
+        // With `--check-on all`, a peer that starts now runs the check at once.
+        if facts.peer != nil || setup.service.options.checkScope != .all {
+            outcome.untriedCheckNotice = untriedCheckNotice
+        }
         if facts.peer == nil { outcome.isChanged = true }
         let plan = SetupPlan.joining(invitation, setup, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
