@@ -31,7 +31,9 @@ extension Verdict {
         let sameCommand = "give raftd the same command there, or priority 0"
         // Without --to, a transfer would choose a machine on which the service has not failed.
         let transfer = "raftctl transfer --to \(ids.first.map(view.machines.operand) ?? "MACHINE")"
-        let retry = "fix the error in the journal there, and then test the fix with \(transfer)"
+        let rehearse = "raftctl rehearse \(ids.map(view.machines.operand).joined(separator: " "))"
+        let retry = "fix the error in the journal there, and then test the fix with \(rehearse)"
+        // A rehearsal skips a machine that is known to be unable to start the service.
         let repair = "fix that there; if this finding stays, test the fix with \(transfer)"
         let spread =
             "after raftctl update, invite every machine; otherwise copy the newer file to every machine, and reload"
@@ -58,7 +60,7 @@ extension Verdict {
         case .termsExhausted:
             (
                 "\(names) \(are) in the highest possible term, which was forged",
-                "stop all peers, empty their data directories, and sign datagrams (raftctl keygen)"
+                "save the store and use a signing key, as in \"Start over with a new cluster\" in the manual"
             )
         case .nothingToJoin:
             (

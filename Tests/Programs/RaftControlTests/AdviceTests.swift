@@ -22,7 +22,7 @@ struct AdviceTests {
     @Test("the advice to test a fix names the machine on which the service has failed")
     func transfer() throws {
         let view = try servingView { $0[2].command = failed }
-        #expect(remedy(.failedBefore, view)?.hasSuffix("raftctl transfer --to 3") == true)
+        #expect(remedy(.failedBefore, view)?.hasSuffix("raftctl rehearse 3") == true)
     }
 
     @Test("while the service is down, the advice is to undrain the drained machine")

@@ -220,7 +220,7 @@ struct InvitationTests {
         }
         let removed = try servingView { for index in 0...2 { $0[index].members.removeFirst() } }
         verify(
-            advice(member(), removed), is: "It was not a member, so the other machines need nothing"
+            advice(member(), removed), is: "It is not a member, so the other machines need nothing"
         )
         verify(
             advice(member(), removed.withModifiedReports { $0.isChangingMembers = true }),

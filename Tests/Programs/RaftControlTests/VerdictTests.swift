@@ -79,8 +79,8 @@ struct VerdictTests {
             ),
             (
                 [.follows(nil, Term.last.number), .follows(nil, 4), .follows(nil, 4)],
-                "no agreed leader: peer 1 is in the highest possible term, which was forged: stop all "
-                    + "peers, empty their data directories, and sign datagrams (raftctl keygen)"
+                "no agreed leader: peer 1 is in the highest possible term, which was forged: save the "
+                    + "store and use a signing key, as in \"Start over with a new cluster\" in the manual"
             ),
         ])
     func verdict(_ responses: [Saying], _ verdict: String) throws {

@@ -144,7 +144,7 @@ def three_machines(walk):
     walk.lead_on(walk.host("db5"))
     said = walk.roll_out("Remove machines")
     check("run: ssh db4 raftctl leave web" in said, said)
-    check("It was not a member, so the other machines need nothing." in said, said)
+    check("It is not a member, so the other machines need nothing." in said, said)
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")

@@ -162,7 +162,7 @@ struct InstalledClusterState {
             let others =
                 "If the cluster file on the other machines lists this machine, remove it there."
             return record == nil
-                ? others : "It was not a member, so the other machines need nothing."
+                ? others : "It is not a member, so the other machines need nothing."
         }
         guard members != [owner] else {
             return

@@ -15,7 +15,8 @@ extension LogLine {
             .warning, "leaseAbandoned", [.term(term), .text("command", name)],
             "was replaced as the leader of term \(term) with \(leaseLeft.milliseconds) ms of its "
                 + "lease left, and gives up \(name) at once. If this machine was frozen, the "
-                + "service may have run on two machines for a moment; check the hypervisor's log")
+                + "service may have run on two machines for a moment; check the hypervisor's log. "
+                + "Otherwise, check whether a firewall rejects the followers' packets")
     }
 
     static func standbyStarted(_ name: String, _ process: UInt32) -> LogLine {
