@@ -112,8 +112,8 @@ struct HealthTests {
         #expect(
             rig.messages(of: "termsUsedUp") == [
                 "term 9007199254740991 is the highest possible one, so it was forged: no leader "
-                    + "can be elected again; stop all peers, empty their data directories, and sign "
-                    + "datagrams (raftctl keygen)"
+                    + "can be elected again; save the store and use a signing key, as in "
+                    + "\"Start over with a new cluster\" in the manual"
             ])
         var restarted = Rig(
             restoring: DurableState(term: .last, vote: nil, votingRights: .unlimited))

@@ -20,7 +20,7 @@ struct AdviceTests {
     }
 
     @Test("the advice to test a fix names the machine on which the service has failed")
-    func transfer() throws {
+    func rehearsal() throws {
         let view = try servingView { $0[2].command = failed }
         #expect(remedy(.failedBefore, view)?.hasSuffix("raftctl rehearse 3") == true)
     }

@@ -144,8 +144,8 @@ extension LogLine {
         LogLine(
             .error, "termsUsedUp", [.term(.last)],
             "term \(Term.last) is the highest possible one, so it was forged: no leader can be "
-                + "elected again; stop all peers, empty their data directories, and sign datagrams "
-                + "(raftctl keygen)")
+                + "elected again; save the store and use a signing key, as in "
+                + "\"Start over with a new cluster\" in the manual")
     }
 
     static func datagramsRefused(_ groups: [DropSummary.DropsFromSource], others: UInt64) -> LogLine
