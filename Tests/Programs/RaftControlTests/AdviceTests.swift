@@ -25,6 +25,18 @@ struct AdviceTests {
         #expect(remedy(.failedBefore, view)?.hasSuffix("raftctl rehearse 3") == true)
     }
 
+    @Test("if the leader's reply omits the unit, a peer with the same service names it")
+    func unitName() throws {
+        for (digest, name) in [("same", "nginx"), ("other", "demo")] {
+            let view = try servingView {
+                $0[0].serviceDigest = "same"
+                $0[1].serviceDigest = digest
+                $0[1].command?.unit = "nginx"
+            }
+            #expect(view.serviceName == name)
+        }
+    }
+
     @Test("while the service is down, the advice is to undrain the drained machine")
     func undrain() throws {
         let view = try servingView {

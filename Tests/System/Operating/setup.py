@@ -231,7 +231,7 @@ def leave_keeps_the_data(setup):
     said = witness.type("raftctl leave jobs && ls /var/lib/raft/jobs/identity")
     check("still counts as a member" in said, said)
     said = setup.second.type("raftctl leave jobs")
-    check("no majority" in said and "--gone 2,3" in said, said)
+    check("no majority" in said and "To stop the whole cluster" in said and "To keep the cluster" in said, said)
     check(not witness.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
     refuses(witness, "raftctl leave other", "no cluster other")
     witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003 --election-timeout 300ms")

@@ -10,7 +10,7 @@ extension Flag {
         "--undo", "also remove the cluster file and the key, and move the data aside")
     fileprivate static let force = Flag(
         "--force",
-        "with --undo after a recovery, confirm that the lost machines have left or were wiped")
+        "with --undo after a recovery, confirm that no former member can run the cluster again")
 }
 
 extension Command {

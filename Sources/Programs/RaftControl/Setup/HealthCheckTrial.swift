@@ -82,8 +82,9 @@ struct HealthCheckTrial {
     /// status 7: connection refused".
     static func failedTrialError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
-            "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
-                + "pass yet, for example because it is for the next version, add \(Flag.untriedCheck.name)"
+            "nothing was changed on this machine, because the new health check \(failure). "
+                + "\(remedy). If it cannot pass yet, for example because it is for the next "
+                + "version, add \(Flag.untriedCheck.name)"
         )
     }
 

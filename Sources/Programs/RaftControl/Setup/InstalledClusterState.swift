@@ -150,7 +150,7 @@ struct InstalledClusterState {
         let hosts = lost.map { (try? PeerAddress($0.address))?.host ?? "peer \($0.id)" }
         return "\(name) has been through a recovery, so it cannot rule out that a former member "
             + "still has the old cluster and runs the service too. Check \(hosts.joinedAsList(with: "and")), "
-            + "and add --force if each has left or was wiped"
+            + "and add --force if each has left, was wiped, or will never start again"
     }
 
     /// Returns the advice that `raftctl leave` prints after it has stopped this peer for good.

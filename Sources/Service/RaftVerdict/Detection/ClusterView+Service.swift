@@ -69,8 +69,12 @@ extension ClusterView {
     ///
     /// It is `nil` if none of the peers that replied has a service.
     package var serviceName: String? {
-        let commands = ([leaderReport] + reports).compactMap { $0?.command }
-        return commands.first.map { $0.unit?.printable ?? cluster }
+        let peers = ([leaderReport] + reports).compactMap(\.self).filter { $0.command != nil }
+        guard let first = peers.first else { return nil }
+        // A long reply omits the unit, and the leader's is the longest. Any peer with the same
+        // service can name it.
+        let alike = peers.filter { $0.serviceDigest == first.serviceDigest }
+        return alike.lazy.compactMap(\.command?.unit).first?.printable ?? cluster
     }
 
     /// The electable followers that appear able to take over the service.
