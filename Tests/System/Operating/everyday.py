@@ -94,7 +94,8 @@ def run_certbot_on_the_leader_only(site):
 def try_a_version_on_a_follower(site):
     leader, follower = site.lead_on("db1"), site.host("db2")
     follower.write("/etc/nginx/conf.d/new.conf", "nonsense\n")
-    leader.type("raftctl rehearse db2 --yes", status=1)
+    said = leader.type("raftctl rehearse db2 --yes", status=1)
+    check("db2 no " in " ".join(said.split()), said)
     check(site.settles() is leader, "the old version runs again")
     follower.type("rm /etc/nginx/conf.d/new.conf")
     leader.type("raftctl rehearse db2 --yes")
