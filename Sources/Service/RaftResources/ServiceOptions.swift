@@ -67,11 +67,6 @@ package struct ServiceOptions: Hashable, Sendable {
         "/run/raft/.\(invocation).restart"
     }
 
-    /// The key that stands for the service options in the list of changes that need a restart.
-    ///
-    /// After a reload, `raftd` reports that list. Its other entries are keys of the cluster file.
-    package static let restartKey = "service"
-
     /// Parses the service's flags, and the command that follows `--`.
     ///
     /// - Throws: `UsageError`, which describes the first invalid or conflicting flag.

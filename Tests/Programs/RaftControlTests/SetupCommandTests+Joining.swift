@@ -70,8 +70,8 @@ extension SetupCommandTests {
                 try machine.effects(of: "join", input: bad.text),
                 is: """
                     exit 1: nothing was changed on this machine, because the new health check \
-                    fails with status 1. Correct it on the inviting machine with raftctl update demo \
-                    --check-command COMMAND, and run the commands that it prints. If it cannot \
+                    fails with status 1. Correct it on the inviting machine with raftctl update \
+                    demo --check-command COMMAND, and run the commands that it prints. If it cannot \
                     pass yet, for example because it is for the next version, add --untried-check
                     """)
             verify(

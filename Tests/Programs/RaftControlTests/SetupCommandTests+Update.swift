@@ -235,8 +235,8 @@ extension SetupCommandTests {
                 try update("--check-command false"),
                 is: """
                     exit 1: nothing was changed on this machine, because the new health check \
-                    fails with status 1. Correct --check-command. If it cannot pass yet, for example because it is \
-                    for the next version, add --untried-check
+                    fails with status 1. Correct --check-command. If it cannot pass yet, for \
+                    example because it is for the next version, add --untried-check
                     """)
             verify(
                 try update("--floating-ip 10.8.0.1"),

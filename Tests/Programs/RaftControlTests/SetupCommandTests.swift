@@ -145,8 +145,8 @@ struct SetupCommandTests {
                 try machine.effects(of: "init demo db1 --unit app --check-command false"),
                 is: """
                     exit 1: nothing was changed on this machine, because the new health check \
-                    fails with status 1. Correct --check-command. If it cannot pass yet, for example because it is \
-                    for the next version, add --untried-check
+                    fails with status 1. Correct --check-command. If it cannot pass yet, for \
+                    example because it is for the next version, add --untried-check
                     """)
             try machine.shell("ip address add 10.8.0.9 dev lan valid_lft 600 preferred_lft 600")
             verify(

@@ -279,8 +279,8 @@ struct GuardTasksTests {
             }
             let reason = "process \(process) (sleep) has not ended yet"
             let expected = GuardReport.lingers(Term(1), because: reason)
-            // The spawn returns before the kernel has renamed the process, and the process may
-            // then wait for the disk while its program is loaded.
+            // While its program is loaded, a new process may wait in the kernel, which the report
+            // would rightly give as the reason.
             let end = Instant.now + .seconds(20)
             while case let report = tasks.addingDiagnostics(to: .lingers(Term(1))),
                 report != expected

@@ -29,13 +29,13 @@ class Everyday(Start):
         check(self.settles().name == name, f"{name} leads")
         return self.host(name)
 
-    def shows(self, host, section, command, holding=""):
+    def shows(self, host, section, command):
         """Repeats a command that changes nothing until it prints the section's sample, whatever its exit status."""
         script = "\n".join(self.manual.commands(section, command))
-        sample, end = self.manual.block(section, "text", holding), time.monotonic() + 20
+        sample, end = self.manual.block(section, "text"), time.monotonic() + 20
         while samples.differences(sample, printed := host.enter("sh", "-c", script).stdout) and time.monotonic() < end:
             time.sleep(0.2)
-        self.manual.compare(section, printed, holding)
+        self.manual.compare(section, printed)
 
     def invite(self, cluster):
         self.type_line(self.hosts[0], f"for m in db2 db3; do raftctl invite {cluster} | ssh $m raftctl join; done")

@@ -69,14 +69,14 @@ class Web(Cluster):
             return "runs on db1" in self.run("raftctl wait --ready")
         wait(has_moved, "the service runs on db1", 120, pause=0.1)
 
-    def expect(self, page, section, output=None, holding=""):
+    def expect(self, page, section, output=None):
         """Waits until a sample matches what `output` returns, by default the output of the section's command."""
         output = output or (lambda: self.run(block(page, section, "sh")))
-        sample = samples.sample(page, section, holding)
+        sample = samples.sample(page, section)
         try:
             wait(lambda: not samples.differences(sample, output()), section, pause=0.1)
         except AssertionError:
-            samples.check_sample(page, section, output(), holding)
+            samples.check_sample(page, section, output())
 
     def prints(self, line, words):
         """Waits until a shell command prints these words."""

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Creates the situations of "Troubleshooting" and "Monitoring" on three machines with a real systemd and nginx.
 
-It runs the commands of both pages, and compares every sample with the real output.
+It runs the commands of both pages and of "A service in a crash loop", and compares every sample with the real output.
 
 usage: troubleshooting.py BIN DEB...    (as for start.py)
 

@@ -20,7 +20,7 @@ struct ReloadState: Hashable, Sendable {
     /// leader 1 handed over at once, peer 2 would start the old service. Peer 2 would then have to
     /// restart, which moves the service away and back again. Instead, peer 1 keeps leading and
     /// restarts last. Its shutdown hands over to peer 2 anyway.
-    var isServiceOutdated: Bool { restartKeys.contains("service") }
+    var isServiceOutdated: Bool { restartKeys.contains(StateReport.serviceRestartKey) }
 
     /// A reloaded cluster file that cannot be applied yet.
     ///

@@ -2,6 +2,7 @@
 public import RaftAuthentication
 public import Raft
 @_exported public import RaftMembers
+internal import RaftWire
 
 /// An input to a ``RaftServer`` from the network, the disk, the clock or the configuration files.
 @usableFromInline
@@ -111,7 +112,11 @@ package struct ConfigurationChange: Hashable, Sendable {
     package var restartKeys: [String]
 
     /// Whether `raftctl update` or `join` has changed the service since the peer started.
-    var isServiceOutdated: Bool { restartKeys.contains("service") }
+    var isServiceOutdated: Bool { restartKeys.contains(StateReport.serviceRestartKey) }
+
+    package mutating func markServiceAsOutdated() {
+        restartKeys.append(StateReport.serviceRestartKey)
+    }
 
     /// The new settings that take effect without a restart.
     ///

@@ -139,10 +139,18 @@ package struct StateReport: Hashable, Sendable {
     /// comma-separated JSON keys.
     package var restartKeys: String?
 
-    /// Whether `raftctl update` or `join` has changed the service since the peer started.
-    package var isServiceOutdated: Bool {
-        restartKeys?.split { ", ".contains($0) }.contains("service") == true
+    /// The entry of `restartKeys` that stands for the service's options.
+    ///
+    /// The other entries are keys of the cluster file.
+    package static let serviceRestartKey = "service"
+
+    /// The entries of `restartKeys`.
+    package var restartKeyList: [String] {
+        restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
     }
+
+    /// Whether `raftctl update` or `join` has changed the service since the peer started.
+    package var isServiceOutdated: Bool { restartKeyList.contains(Self.serviceRestartKey) }
 
     /// The ids of the members according to the peer's membership record.
     ///

@@ -135,8 +135,9 @@ extension Raftctl {
             raftctl check --json prints ok and a list of findings, the worst first. Each finding
             has code, severity, peers and text. The severity outage means that the service is down
             or may run twice. An outage or a fault fails the check. If one finding causes others,
-            only the cause is listed, and it takes on their severity. The following codes are
-            stable, but new versions may add more.
+            only the cause is listed, and it takes on their severity. If a test did not finish,
+            there is also a list unfinishedTests, each with test (paths or largeDatagrams), peers
+            and text. The following codes are stable, but new versions may add more.
 
 
             """

@@ -74,7 +74,7 @@ struct SettingsFiles: Sendable {
             // `raftctl` creates this file if it has changed the service since `raftd` started.
             let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMarkerPath)
             if let mark, FileUtilities.exists(mark) {
-                change.restartKeys.append(ServiceOptions.restartKey)
+                change.markServiceAsOutdated()
             }
             return .configurationRead(change)
         }

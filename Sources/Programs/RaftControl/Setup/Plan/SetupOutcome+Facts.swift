@@ -30,12 +30,11 @@ extension SetupOutcome {
         let starting = facts.files[facts.startingConfigurationPath].flatMap {
             try? ClusterConfiguration(json: $0.text.systemBytes, fileName: paths.clusterFile)
         }
-        let reported =
-            view?.report(of: id)?.restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
+        let reported = view?.report(of: id)?.restartKeyList ?? []
         restartKeys = Set(
             (starting?.settingsRequiringRestart(of: id, toApply: file) ?? []) + reported
         )
-        .subtracting([ServiceOptions.restartKey]).sorted()
+        .subtracting([StateReport.serviceRestartKey]).sorted()
     }
 
     /// Predicts the outcome of replacing the `old` files with `setup`.
