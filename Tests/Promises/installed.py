@@ -23,6 +23,16 @@ from systemd import check, wait
 
 INIT = "raftctl init web db1 db2 db3 --unit app --floating-ip 10.0.1.99/24 --check-command true"
 DATA = "/var/lib/raft/web"
+UNIT = "/etc/systemd/system/app.service"
+
+# The program exists only while the unit runs. So raftd doubts that the unit can start, until a run has worked. It then
+# saves that doubt in the file `disproved-doubts`.
+DOUBTFUL_UNIT = """\
+[Service]
+ExecStartPre=cp /bin/sleep /opt/sleep
+ExecStart=/opt/sleep infinity
+ExecStopPost=rm -f /opt/sleep
+"""
 
 
 class Site:
@@ -34,7 +44,7 @@ class Site:
         for host in self.hosts:
             host.boot()
             host.copy(package, "raft.deb")
-            host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+            host.write(UNIT, "[Service]\nExecStart=sleep infinity\n")
             host.begin("dpkg -i raft.deb")
         for host in self.hosts:
             host.result("dpkg")
@@ -45,6 +55,10 @@ class Site:
     def has_root_gate(self):
         """Whether the release ran the unit's gate as root, as those before 0.5.0 did."""
         return any("ExecCondition=+" in file.get("text", "") for file in self.sample()["init"])
+
+    def has_doubtful_unit(self):
+        """Whether the sample has a unit of its own, with a disproved doubt, as those since 0.6.0 do."""
+        return any(file["path"] == UNIT for file in self.sample()["init"])
 
     def invitation(self):
         return self.hosts[0].enter("raftctl", "invite", "web").stdout
@@ -58,7 +72,8 @@ def join(host, invitation):
 
 def files(host):
     """The files of the cluster on a machine; the data directory is binary."""
-    listing = host.type(f"find /etc/raft /etc/systemd/system {DATA} -type f -path '*raft*' -printf '%p %m %u:%g\\n'")
+    listing = host.type(f"find /etc/raft /etc/systemd/system {DATA} -type f \\( -path '*raft*' -o -path {UNIT} \\) "
+                        "-printf '%p %m %u:%g\\n'")
     for path, mode, owner in sorted(map(str.split, listing.splitlines())):
         data = Path(host.path(path)).read_bytes()
         content = {"base64": base64.b64encode(data).decode()} if path.startswith(DATA) else {"text": data.decode()}
@@ -74,13 +89,34 @@ def restore(host, file):
 
 def record(site):
     first, second, _ = site.hosts
-    first.type(f"{INIT} && raftctl put a 1")
+    first.write(UNIT, DOUBTFUL_UNIT)
+    first.type(f"systemctl daemon-reload && {INIT} && raftctl put a 1")
+    wait(lambda: first.read(f"{DATA}/disproved-doubts"), "db1 saves the disproved doubt")
     invitation = site.invitation()
     join(second, invitation)
     for host in (second, first):
         host.type("systemctl stop raftd@web")
     sample = {"init": list(files(first)), "join": list(files(second)), "invitation": invitation}
     site.path.write_text(json.dumps(sample, indent=1) + "\n")
+
+
+def its_disproved_doubt_stays_disproved(site):
+    """Starts db1 alone, with a unit that cannot work, because a proven run would disprove the doubt again."""
+    if not site.has_doubtful_unit():
+        return
+    first, drop_in = site.hosts[0], "/run/systemd/system/app.service.d/new.conf"
+    for file in site.sample()["init"]:
+        restore(first, file)
+    # A peer reports only its first open doubt. So a report of this later one shows that the peer has inspected
+    # the unit, and has skipped /opt/sleep.
+    first.write(drop_in, "[Service]\nExecStartPost=/opt/new\n")
+    first.type("systemctl daemon-reload && systemctl start raftd@web")
+
+    def doubt():
+        return json.loads(first.type("raftctl state --json 2>/dev/null; true"))[0].get("command", {}).get("doubt")
+    for said in (wait(doubt, "db1 reports a doubt"), first.enter("raftd", "--check").stdout):
+        check("/opt/new" in said and "/opt/sleep" not in said, f"only /opt/new should be in doubt: {said}")
+    first.type(f"systemctl stop raftd@web && rm -r {drop_in} {DATA}")
 
 
 def its_machines_start_with_their_store(site):
@@ -165,8 +201,8 @@ def it_shrinks_and_is_undone(site):
         host.type("systemctl is-active app", status=0 if host is first else 3)
 
 
-STEPS = [its_machines_start_with_their_store, its_invitation_is_accepted, its_unit_and_address_move,
-         its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
+STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store, its_invitation_is_accepted,
+         its_unit_and_address_move, its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
          a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 

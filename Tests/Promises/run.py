@@ -76,6 +76,8 @@ raftctl wait --ready
 raftctl pause
 raftctl resume
 raftctl transfer --to 127.0.0.1
+raftctl rehearse --yes
+raftctl rehearse 1 --yes --json
 raftd --version
 raftd --help
 raftd --config {config} --id 9 --data-dir {dir}/x --listen 127.0.0.1:0 --log-level debug --log-format json \
@@ -105,6 +107,8 @@ MESSAGES = [
     ("RequestVote", {"term": 20, "candidateId": 2, "lastLogIndex": 0, "lastLogTerm": 0, "preVote": True,
                      "failing": "run", "failedTerm": 7}),
     ("Pause", {"paused": False}),
+    ("Probe", {"term": 30, "checkLinks": True, "release": {"leaderId": 2, "leaseMicroseconds": 1_000}}),
+    ("GetState", {}),
 ]
 
 
@@ -342,6 +346,9 @@ def record(name, programs):
     with Stage(programs, f"{folder}/data", others=2) as stage:
         stage.send_record()
         found["datagrams"] = conversation(stage, [*MESSAGES, ("GetMembers", {})])
+    for one in found["datagrams"]:
+        # A peer sends this field only just after it has lost its leader, so a slow test would miss it.
+        one["reply"].pop("opposesRecovery", None)
     with open(f"{folder}/sample.json", "w", encoding="utf-8") as file:
         json.dump(found, file, indent=1)
 
