@@ -1,4 +1,4 @@
-# Makes a release of each tag such as v0.6.0: a Debian package and an archive of the programs for x86-64 and for arm64,
+# Makes a release of each tag such as v0.7.0: a Debian package and an archive of the programs for x86-64 and for arm64,
 # with the script that makes them on any machine, and an archive of the lessons. Nothing is built unless the tagged
 # commit passes CI.
 name: Release
