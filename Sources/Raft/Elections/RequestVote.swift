@@ -93,7 +93,7 @@ extension RaftNode {
         }
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil,
-            lease: refusal == nil ? remainingAcknowledgedLease(at: step.now) : nil)
+            lease: refusal == nil ? leasePromise.remainingTime(at: step.now, timing) : nil)
         step.sendReply(.requestVoteReply(reply), to: peer)
     }
 

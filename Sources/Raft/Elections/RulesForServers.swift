@@ -20,8 +20,9 @@ extension RaftNode {
         // "... set currentTerm = T, convert to follower (§5.1)"
         advance(to: term)
         becomeFollower(&step)
+        // A leader's chosen successor passes on how long that leader's lease can still be in use.
         if case .requestVote(let request) = message {
-            shortenAcknowledgedLease(request.lease, &step)
+            leasePromise.acceptHandOver(lease: request.lease, at: step.now, timing)
         }
         if let deposed { scheduleElection(replacing: deposed, &step) }
     }
@@ -40,7 +41,7 @@ extension RaftNode {
         }
         carryOverFailureDetection(to: &follower)
         // A leader's lease also relies on the leader itself, up to the moment that it steps down.
-        if isLeader { lastAcknowledgementTime = step.now }
+        if isLeader { leasePromise.renew(at: step.now) }
         role = .follower(follower)
     }
 }

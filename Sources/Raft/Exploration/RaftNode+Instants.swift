@@ -50,8 +50,7 @@ extension RaftNode {
     package func mappingInstants(_ mapping: InstantMapping) -> RaftNode {
         var node = self
         node.failedElections = 0
-        node.lastAcknowledgementTime = nil
-        node.startTime = .zero
+        node.leasePromise.eraseTimes()
         node.linkCheck = nil
         if unsavedChanges.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)

@@ -13,26 +13,18 @@ extension RaftNode {
             return [self, node]
         }
         guard message.releasedTerm != nil else { return [self] }
-        node.lastAcknowledgementTime = now
-        return [.zero, now].map { startTime in
-            node.startTime = startTime
+        return leasePromise.renewedVariants(at: now).map { promise in
+            node.leasePromise = promise
             return node
         }
     }
 
-    /// Forgets what the caller has reported about the work, and the lease of a known release.
-    ///
-    /// A peer reads that lease only in the step in which it accepts the release. Afterwards it
-    /// merely repeats a message that is already in the explorer's network.
+    /// Forgets what the caller has reported about the work.
     package mutating func eraseReleaseDetails() {
         guard work != .unreported else { return }
         work = .ended
         leaseUsageDeadline = .until(.zero)
         interruptedTerm = nil
-        releasedTerm = releasedTerm.map {
-            let release = LeaseRelease(leader: $0.release.leader, lease: nil)
-            return ReleasedTerm(term: $0.term, release: release)
-        }
     }
 
     /// Returns a copy of the node for each report that its caller can make about the work.

@@ -1,7 +1,7 @@
 extension RaftNode {
     /// Replies to a probe with this peer's term, its role and the end of its log.
     mutating func handleProbe(_ probe: Probe, from peer: NodeID, _ step: inout Step) {
-        guard !knowsEarlierPromise else { return }
+        guard !leasePromise.knowsEarlierPromise else { return }
         handleRelease(probe.release, of: probe.term, &step)
         if probe.requestsLinkCheck, !isLeader {
             startLinkCheck(at: step.now)

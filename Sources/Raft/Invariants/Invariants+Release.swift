@@ -5,20 +5,22 @@ extension Invariants {
     mutating func checkRelease(
         from old: RaftNode, to new: RaftNode, by event: Event, at now: Instant
     ) {
-        if old.releasedTerm?.term == new.durable.term,
+        if old.leasePromise.releasedTerm?.term == new.durable.term,
             old.record?.clusterID == new.record?.clusterID
         {
-            expect(new.releasedTerm == old.releasedTerm, "a release is final for its term")
             expect(
-                new.lastAcknowledgementTime ?? .zero <= old.lastAcknowledgementTime ?? .zero,
-                "no heartbeat of a released term renews a promise")
+                new.leasePromise.releasedTerm == old.leasePromise.releasedTerm,
+                "a release is final for its term")
+            let before = old.leasePromise.times.lastAcknowledgement ?? .zero
+            let after = new.leasePromise.times.lastAcknowledgement ?? .zero
+            expect(after <= before, "no heartbeat of a released term renews a promise")
         }
-        guard let released = new.releasedTerm else { return }
+        guard let released = new.leasePromise.releasedTerm else { return }
         if released.term == new.durable.term {
             expect(new.role.follower != nil, "nobody leads or campaigns in a released term")
             expect(!new.isLeaderAlive(at: now), "nobody is loyal to a leader that has given way")
         }
-        guard released != old.releasedTerm else { return }
+        guard released != old.leasePromise.releasedTerm else { return }
         expect(released.term == new.durable.term, "a release is accepted only in its own term")
         if case .received(let message, _, _) = event, let received = message.releasedTerm {
             expect(released == received, "a release is accepted unchanged, and for its own term")
@@ -31,7 +33,9 @@ extension Invariants {
     /// Checks the release in an outgoing message, if there is one.
     mutating func checkRelease(in message: Message, from node: RaftNode) {
         guard let sent = message.releasedTerm else { return }
-        expect(sent == node.releasedTerm, "a release is sent unchanged, and only in its own term")
+        expect(
+            sent == node.leasePromise.releasedTerm,
+            "a release is sent unchanged, and only in its own term")
     }
 
     private mutating func checkOwnRelease(
@@ -53,15 +57,18 @@ extension Invariants {
     private mutating func checkShortenedPromise(
         by release: LeaseRelease, from old: RaftNode, to new: RaftNode, at now: Instant
     ) {
+        let oldTimes = old.leasePromise.times
+        let newTimes = new.leasePromise.times
         // A peer that finds its cluster to be new has promised nothing.
-        if old.recovery != nil, new.lastAcknowledgementTime == nil { return }
-        guard let before = old.isLeader ? now : old.lastAcknowledgementTime else { return }
-        let after = new.lastAcknowledgementTime ?? .zero
+        if old.recovery != nil, newTimes.lastAcknowledgement == nil { return }
+        guard let before = old.isLeader ? now : oldTimes.lastAcknowledgement else { return }
+        let after = newTimes.lastAcknowledgement ?? .zero
         let promisedEnd = after + new.timing.electionTimeout.lowerBound
         expect(
             after >= before || release.lease.map { promisedEnd >= now + $0 } ?? false,
             "a release shortens a promise no further than to the lease that it names")
-        expect(after >= new.startTime, "a release shortens no promise from before the peer's start")
+        expect(
+            after >= newTimes.start, "a release shortens no promise from before the peer's start")
     }
 }
 

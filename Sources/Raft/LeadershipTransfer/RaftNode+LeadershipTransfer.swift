@@ -265,7 +265,7 @@ extension RaftNode {
         if request.term == durable.term, let follower = role.follower,
             follower.leader == nil || follower.leader == peer, mayStartElection
         {
-            shortenAcknowledgedLease(request.lease, &step)
+            leasePromise.acceptHandOver(lease: request.lease, at: step.now, timing)
             startElection(request.cause, obeying: request, &step)
         }
         shortenLeaseWait(request, &step)

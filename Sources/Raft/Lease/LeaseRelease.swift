@@ -29,16 +29,11 @@ struct ReleasedTerm: Hashable, Sendable {
 
 extension RaftNode {
     /// The release of this peer's current term, or `nil` if the peer knows of none.
-    ///
-    /// A release says nothing about later terms. If peer 2 passed on the release of term 4 while
-    /// peer 3 leads term 5, the winner of term 6 would not wait for the lease of peer 3.
-    package var currentRelease: LeaseRelease? {
-        releasedTerm?.term == durable.term ? releasedTerm?.release : nil
-    }
+    package var currentRelease: LeaseRelease? { leasePromise.release(of: durable.term) }
 
     /// Whether the latest change of leader happened because a leader gave way.
     package var hasLeaderGivenWay: Bool {
-        guard let term = releasedTerm?.term else { return false }
+        guard let term = leasePromise.releasedTerm?.term else { return false }
         return term == durable.term || term.next == durable.term && cause == .deposed
     }
 
@@ -65,10 +60,7 @@ extension RaftNode {
     /// The release can be lost, and the former leader may reach only one follower. So every peer
     /// that knows it starts a link check, whose probes repeat it.
     mutating func adoptRelease(_ release: LeaseRelease, _ step: inout Step) {
-        releasedTerm = ReleasedTerm(term: durable.term, release: release)
-        shortenAcknowledgedLease(release.lease, &step)
-        // If the disk was lost or rolled back, this peer may have acknowledged a later leader.
-        lastAcknowledgementTime = lastAcknowledgementTime.map { max($0, startTime) }
+        leasePromise.acceptRelease(release, of: durable.term, at: step.now, timing)
         startLinkCheck(at: step.now)
         linkCheck?.nextProbeTime = step.now
         continueLinkCheck(&step)

@@ -31,29 +31,6 @@ extension RaftNode {
         return request
     }
 
-    /// Returns how much longer a leader may hold a lease that this peer helped to renew.
-    ///
-    /// Each heartbeat that this peer acknowledges can support a lease for up to the minimum
-    /// election timeout (see <doc:Safety>).
-    func remainingAcknowledgedLease(at now: Instant) -> Duration {
-        guard let lastAcknowledgementTime else { return .zero }
-        return max(.zero, lastAcknowledgementTime + timing.electionTimeout.lowerBound - now)
-    }
-
-    /// Records that the former leader's lease ends early, because that leader has given it up.
-    ///
-    /// In every vote, this peer reports how long an earlier lease may still last. A leader that
-    /// hands over or gives way announces the time that is really left, `lease`, so this peer can
-    /// report that shorter time. This is safe because this peer is still in that leader's term or
-    /// only now leaving it, and so cannot have acknowledged a later leader. If `lease` is `nil`,
-    /// nothing changes.
-    mutating func shortenAcknowledgedLease(_ lease: Duration?, _ step: inout Step) {
-        guard let lease, let lastAcknowledgementTime else { return }
-        let end = step.now + timing.leaseWait(after: lease)
-        self.lastAcknowledgementTime = min(
-            lastAcknowledgementTime, end - timing.electionTimeout.lowerBound)
-    }
-
     /// Returns the time from which a candidate that wins at `now` may claim a lease.
     ///
     /// All earlier leases must have expired by then. The voters report how long those leases may

@@ -183,7 +183,7 @@ extension RaftNode {
         if !hasSameQuorums {
             restartCampaign(&step)
             role.follower?.postRestartProbing?.missing = others
-            earlierPromise?.timingProbes?.missing = others
+            leasePromise.restartTimingProbes(asking: others)
             if durable.isEmpty {
                 recovery = VotingRightsRecovery(at: step.now)
                 isBootstrapping = false

@@ -157,8 +157,7 @@ extension RaftNode {
         for index in roster?.senders.indices ?? 0..<0 {
             roster?.senders[index].confirmedVersion = nil
         }
-        // The other cluster may have a term with the same number.
-        if old != nil { releasedTerm = nil }
+        if old != nil { leasePromise.forgetRelease() }
         if old != nil, !next.ancestors.isEmpty, storage == .writable {
             enterFirstTermOfCluster(in: next.version.term, &step)
         }
@@ -222,9 +221,7 @@ extension RaftNode {
     /// waits until any lease from the previous cluster has expired.
     private mutating func enterFirstTermOfCluster(in term: Term, _ step: inout Step) {
         becomeFollowerInTerm(term, &step)
-        lastAcknowledgementTime = step.now
-        startTime = step.now
-        releasedTerm = nil
+        leasePromise.enterCluster(at: step.now)
         failedElections = 0
         let slot = electionSlot(after: nil, &step)
         role.follower?.timer.slot = slot

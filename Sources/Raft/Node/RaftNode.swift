@@ -134,30 +134,11 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer has been asked to avoid leading, by ``Event/willingness(_:)``.
     public internal(set) var isDrained = false
 
-    /// The last time at which this peer acknowledged a message from a leader.
-    ///
-    /// The leader's lease may rely on that acknowledgement. At startup, the value is set to the
-    /// current time, because this peer may have sent an acknowledgement just before it restarted.
-    /// The value is `nil` if the cluster is new and the peer has acknowledged nothing.
-    var lastAcknowledgementTime: Instant?
-
-    /// The time at which this peer started, or entered its current cluster.
-    ///
-    /// The peer does not know which leaders it acknowledged before then.
-    var startTime: Instant
-
-    /// The latest term whose leader is known to have given way, or `nil` if there is none.
-    var releasedTerm: ReleasedTerm?
+    /// What this peer has promised to the leaders that it has acknowledged.
+    var leasePromise: LeasePromise
 
     /// The running test of this peer's links, or `nil` if there is none.
     var linkCheck: LinkCheck?
-
-    /// A waiting period after a restart, during which this peer does not vote.
-    ///
-    /// Before the restart, this peer may have had a longer election timeout. A leader may still
-    /// hold a correspondingly long lease, which has to expire first. The value is `nil` if the peer
-    /// is not waiting.
-    var earlierPromise: EarlierLeasePromise?
 
     /// The identity of this run of the process.
     ///
@@ -253,8 +234,7 @@ public struct RaftNode: Hashable, Sendable {
                 requests: RequestSchedule(at: now), missing: others)
         }
         role = .follower(follower)
-        lastAcknowledgementTime = now
-        startTime = now
+        leasePromise = LeasePromise(startingAt: now)
         recovery = durable.votingRights == nil ? VotingRightsRecovery(at: now) : nil
         incarnation = Incarnation(epoch: random.next())
     }
@@ -277,7 +257,7 @@ public struct RaftNode: Hashable, Sendable {
             case .candidate(let candidate): candidate.deadline
             case .leader(let leader): leader.nextTimerDeadline(heartbeat: heartbeats.deadline)
             }
-        return next.orEarlier(recovery?.requests.nextSendTime).orEarlier(earlierPromise?.deadline)
+        return next.orEarlier(recovery?.requests.nextSendTime).orEarlier(leasePromise.deadline)
             .orEarlier(linkCheck?.nextProbeTime)
     }
 

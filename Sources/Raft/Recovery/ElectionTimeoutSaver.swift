@@ -4,7 +4,7 @@
 /// By acknowledging a heartbeat, a peer promises to respect the lease for one minimum election
 /// timeout. The promise still holds if the peer restarts with a different timeout. So the saved
 /// timeout must be at least as long as any promise that may still be in force (see
-/// `EarlierLeasePromise`).
+/// `LeasePromise`).
 package struct ElectionTimeoutSaver: Hashable, Sendable {
     /// The duration that is on disk or is being saved, or `nil` if none has been saved.
     private var duration: Duration?

@@ -241,8 +241,7 @@ extension RaftNode {
             durable.grantVotingRights(.unlimited)
             recovery = nil
             isBootstrapping = false
-            // A bootstrapping peer has not acknowledged any leader so far.
-            lastAcknowledgementTime = nil
+            leasePromise.forgetInNewCluster()
         }
         incomingSnapshot = nil
         durable.advance(to: term)

@@ -39,7 +39,7 @@ extension RaftNode {
         // A peer that has forgotten its votes must not acknowledge anything, because it could
         // extend the lease of a leader that it has helped to replace.
         guard votingRights != nil else { return }
-        lastAcknowledgementTime = step.now
+        leasePromise.renew(at: step.now)
         // "2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches
         // prevLogTerm (§5.3)."
         guard log.contains(request.previous) else {
@@ -119,7 +119,7 @@ extension RaftNode {
     /// "If AppendEntries RPC received from new leader: convert to follower" (Figure 2, Candidates).
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
         if mayHaveOutdatedMembers { recovery = nil }
-        stopAssumingEarlierLeasePromise()
+        leasePromise.stopAssumingEarlierPromise()
         if role.follower == nil { role = .follower(Follower(electionDeadline: step.now)) }
         if leader == nil {
             role.follower?.follow(peer)

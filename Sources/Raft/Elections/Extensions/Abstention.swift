@@ -78,7 +78,7 @@ extension RaftNode {
         case .quarantined: isQuarantined
         case .forgottenPromises: durable.votingRights == nil && !isBootstrapping
         case .outdatedClusterFile: recovery?.mismatch != nil
-        case .earlierPromise: earlierPromise != nil
+        case .earlierPromise: leasePromise.hasEarlierPromise
         }
     }
 

@@ -9,13 +9,14 @@ extension RaftNode {
     func makeCandidateWithNewTimer(
         from follower: Follower, cause: ElectionCause, transfer: TimeoutNow?, at now: Instant
     ) -> Candidate {
-        Candidate(
+        let promised = leasePromise.remainingTime(at: now, timing)
+        return Candidate(
             campaign: Campaign(
                 at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspectedLeader,
                 of: id),
             electionDeadline: now + Timing.longestTimeout,
             transfer: transfer,
-            leaseFreeFrom: now + timing.leaseWait(after: remainingAcknowledgedLease(at: now)),
+            leaseFreeFrom: now + timing.leaseWait(after: promised),
             roundTrip: max(follower.roundTrip ?? .zero, follower.preVote?.slowestReply ?? .zero))
     }
 
