@@ -31,14 +31,10 @@ extension RaftNode {
     ///
     /// If the peer already is a follower, its election timer keeps running.
     mutating func becomeFollower(_ step: inout Step) {
-        // This deadline is a placeholder, because both branches below replace the timer.
-        var follower = Follower(electionDeadline: step.now)
-        if let timer = role.follower?.timer {
-            // Leaving out `yieldedUntil` ends any wait for another candidate to go first.
-            follower.timer = ElectionTimer(deadline: timer.deadline, slot: timer.slot)
-        } else {
-            follower.resetElectionTimer(timing, &step)
-        }
+        var follower = Follower(
+            timer: role.follower?.timer
+                ?? ElectionTimer(deadline: step.randomElectionDeadline(timing)))
+        follower.timer.stopYielding()
         carryOverFailureDetection(to: &follower)
         // A leader's lease also relies on the leader itself, up to the moment that it steps down.
         if isLeader { leasePromise.renew(at: step.now) }
@@ -162,7 +158,7 @@ extension RaftNode {
         failedElections += 1
         becomeFollower(&step)
         // The slot is a time at which the election timer expires early.
-        role.follower?.timer.slot = step.now + step.randomDuration(from: backoff)
+        role.follower?.timer.scheduleSlot(at: step.now + step.randomDuration(from: backoff))
     }
 }
 

@@ -97,10 +97,8 @@ extension Follower {
         following?.missingCommittedEntry = nil
         following?.gap?.deadline.applyMapping(for: .deadline, mapping)
         lastContact?.applyMapping(for: .lastContact, mapping)
-        timer.deadline.applyMapping(for: .electionStart, mapping)
+        timer.mapInstants(mapping)
         failureDetector.mapInstants(mapping)
-        timer.slot?.applyMapping(for: .electionStart, mapping)
-        timer.yieldedUntil?.applyMapping(for: .electionStart, mapping)
         preVote?.mapInstants(mapping)
         postRestartProbing?.requests.mapInstants(mapping)
     }

@@ -47,7 +47,7 @@ extension RaftNode {
         }
         // The former leader confirms that it has stepped down. This peer learned of the later term
         // from another peer, which may be a witness that will never start an election.
-        if !reply.isLeader, follower.formerLeaders.unheard == peer, follower.timer.slot == nil {
+        if !reply.isLeader, follower.formerLeaders.unheard == peer, !follower.timer.hasSlot {
             return scheduleElection(replacing: peer, &step)
         }
         handleLeaderStatus(from: peer, isLeader: reply.isLeader, requestSendTime: sendTime, &step)
@@ -136,8 +136,7 @@ extension RaftNode {
         guard timing.isProbing, let follower = role.follower,
             let leader = follower.leader, follower.failureDetector.suspicion == nil
         else { return }
-        let slot = electionSlot(after: leader, &step)
-        role.follower?.timer.slot = slot
+        scheduleEarlyElection(after: leader, &step)
         role.follower?.failureDetector =
             cause == .refused
             ? follower.detectorAfterConnectionRefused(at: step.now) : .suspecting(cause)

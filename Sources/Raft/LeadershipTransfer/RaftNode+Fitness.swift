@@ -104,8 +104,8 @@ extension RaftNode {
         }
         // Without probing, a follower usually has no slot and only waits for its election timeout.
         let isWaitingForTimeout = !timing.isProbing && follower.preVote == nil
-        let hasSlot = follower.timer.slot != nil || isWaitingForTimeout
-        return hasSlot && follower.timer.yieldedUntil == nil && request.lastLog == log.last
+        let hasSlot = follower.timer.hasSlot || isWaitingForTimeout
+        return hasSlot && !follower.timer.hasYielded && request.lastLog == log.last
             && isWillingToLead(at: now)
     }
 

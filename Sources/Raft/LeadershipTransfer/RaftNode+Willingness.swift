@@ -174,7 +174,7 @@ extension RaftNode {
         switch role {
         case .follower:
             role.follower?.preVote = nil
-            role.follower?.timer.slot = nil
+            role.follower?.timer.cancelSlot()
         case .candidate: loseElection(&step)
         case .leader: break
         }

@@ -48,7 +48,8 @@ extension RaftNode {
         let slot = electionSlot(after: release.leader, &step)
         guard var follower = role.follower else { return }
         follower.failureDetector = .suspecting(.deposed)
-        follower.timer = ElectionTimer(deadline: follower.timer.deadline, slot: slot)
+        follower.timer.stopYielding()
+        follower.timer.scheduleSlot(at: slot)
         follower.preVote = nil
         // The round trip to a leader with bad links says nothing about the coming election.
         follower.roundTrip = linkCheck?.roundTrip
@@ -76,6 +77,6 @@ extension RaftNode {
         guard release.leader == id, role.follower?.preVote == nil else { return }
         let slot = electionSlot(after: id, &step) + roundTrip
         role.follower?.failureDetector = .suspecting(.deposed)
-        role.follower?.timer.slot = slot
+        role.follower?.timer.scheduleSlot(at: slot)
     }
 }

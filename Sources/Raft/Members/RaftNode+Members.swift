@@ -122,8 +122,7 @@ extension RaftNode {
             // A sole member has no leader to wait for, but its election timer may have just been
             // reset. Schedule the election now.
             if isQuarantined, !mustQuarantine, others.isEmpty {
-                let slot = electionSlot(after: nil, &step)
-                role.follower?.timer.slot = slot
+                scheduleEarlyElection(after: nil, &step)
             }
             isQuarantined = mustQuarantine
             if mustQuarantine { stopLeadingOrCampaigning(&step) }
@@ -214,9 +213,8 @@ extension RaftNode {
     mutating func restartCampaign(_ step: inout Step) {
         loseElection(&step)
         guard role.follower?.preVote != nil else { return }
-        let slot = electionSlot(after: nil, &step)
         role.follower?.preVote = nil
-        role.follower?.timer.slot = slot
+        scheduleEarlyElection(after: nil, &step)
     }
 
     private mutating func setLeaderProbing(_ isProbing: Bool, _ step: inout Step) {

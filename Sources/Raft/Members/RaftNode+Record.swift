@@ -223,8 +223,7 @@ extension RaftNode {
         becomeFollowerInTerm(term, &step)
         leasePromise.enterCluster(at: step.now)
         failedElections = 0
-        let slot = electionSlot(after: nil, &step)
-        role.follower?.timer.slot = slot
+        scheduleEarlyElection(after: nil, &step)
     }
 }
 

@@ -226,8 +226,8 @@ public struct RaftNode: Hashable, Sendable {
         heartbeats = HeartbeatSchedule(
             from: durable.isEmpty ? now : now + timing.heartbeatPeriod, followers: others.count,
             timing)
-        var follower = Follower(
-            electionDeadline: now + random.randomDuration(from: timing.electionTimeout))
+        let timeout = random.randomDuration(from: timing.electionTimeout)
+        var follower = Follower(timer: ElectionTimer(deadline: now + timeout))
         follower.lastContact = durable.isEmpty ? nil : now
         if timing.isProbing, durable.votingRights != nil {
             follower.postRestartProbing = PostRestartProbing(

@@ -82,6 +82,11 @@ struct Step {
         output.promises.snapshot = snapshot
     }
 
+    /// Returns the end of a new, random election timeout (§5.2).
+    mutating func randomElectionDeadline(_ timing: Timing) -> Instant {
+        now + randomDuration(from: timing.electionTimeout)
+    }
+
     /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
     mutating func randomDuration(from range: ClosedRange<Duration>) -> Duration {
         generator.randomDuration(from: range)

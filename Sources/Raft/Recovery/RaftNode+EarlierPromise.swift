@@ -43,8 +43,7 @@ extension RaftNode {
     }
 
     private mutating func scheduleElectionIfLeaderless(_ step: inout Step) {
-        guard !isLeaderAlive(at: step.now), role.follower?.timer.slot == nil else { return }
-        let slot = electionSlot(after: nil, &step)
-        role.follower?.timer.slot = slot
+        guard !isLeaderAlive(at: step.now), role.follower?.timer.hasSlot == false else { return }
+        scheduleEarlyElection(after: nil, &step)
     }
 }

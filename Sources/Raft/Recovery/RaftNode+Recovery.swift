@@ -203,8 +203,7 @@ extension RaftNode {
             // the first election, it would need replies from *all* other peers.
             if !others.contains(where: awaitsProbeReply) {
                 recovery = nil
-                let slot = electionSlot(after: nil, &step)
-                role.follower?.timer.slot = slot
+                scheduleEarlyElection(after: nil, &step)
             }
         } else if let votingRights {
             recovery = nil

@@ -61,7 +61,7 @@ extension RaftNode {
             * membership.electionRank(of: id, after: nil)
         role.follower?.postRestartProbing = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
-        role.follower?.timer.slot = slot
+        role.follower?.timer.scheduleSlot(at: slot)
     }
 
     /// Returns whether this peer is not the leader and has no contact with a live leader.

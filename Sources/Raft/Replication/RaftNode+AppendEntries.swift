@@ -120,7 +120,8 @@ extension RaftNode {
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
         if mayHaveOutdatedMembers { recovery = nil }
         leasePromise.stopAssumingEarlierPromise()
-        if role.follower == nil { role = .follower(Follower(electionDeadline: step.now)) }
+        // `recordLeaderContact` resets this timer below.
+        if role.follower == nil { role = .follower(Follower(timer: .init(deadline: step.now))) }
         if leader == nil {
             role.follower?.follow(peer)
             step.observe(.following(peer, durable.term, cause))

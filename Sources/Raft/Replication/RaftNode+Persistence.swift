@@ -92,10 +92,9 @@ extension RaftNode {
     /// A candidate may win at this point, because its own vote now counts.
     private mutating func handleVoteSaved(_ step: inout Step) {
         switch role {
-        case .follower(let follower):
+        case .follower:
             // The vote is sent only now, so give the candidate a full election timeout to win.
-            role.follower?.timer.deadline = max(
-                follower.timer.deadline, step.now + timing.electionTimeout.lowerBound)
+            role.follower?.timer.extend(until: step.now + timing.electionTimeout.lowerBound)
         case .candidate:
             role.candidate?.hasSavedVote = true
             endElectionIfDecided(&step)

@@ -80,7 +80,7 @@ public struct Follower: Hashable, Sendable {
     /// entries that a candidate lacks.
     var isNeededAsCandidate = false
 
-    init(electionDeadline: Instant) { timer = ElectionTimer(deadline: electionDeadline) }
+    init(timer: ElectionTimer) { self.timer = timer }
 
     /// The leader of the current term, or `nil` if this peer has not heard from one.
     public var leader: NodeID? { following?.leader }
@@ -125,8 +125,7 @@ public struct Follower: Hashable, Sendable {
     /// Restarts the election timer with a new random timeout, and cancels any pre-vote or early
     /// election.
     mutating func resetElectionTimer(_ timing: Timing, _ step: inout Step) {
-        timer = ElectionTimer(
-            deadline: step.now + step.randomDuration(from: timing.electionTimeout))
+        timer.reset(to: step.randomElectionDeadline(timing))
         preVote = nil
     }
 
@@ -172,30 +171,6 @@ struct PerLeaderFollowerState: Hashable, Sendable {
     /// The reply that this follower sends to the leader once the new entries are on its disk, or
     /// `nil` if no reply is waiting.
     var deferredReply: DeferredReply?
-}
-
-/// The timer that decides when a follower tries to start an election.
-struct ElectionTimer: Hashable, Sendable {
-    /// The time at which the election timeout elapses "without receiving AppendEntries RPC from
-    /// current leader or granting vote to candidate" (Figure 2, Followers).
-    var deadline: Instant
-
-    /// The time of an early election, or `nil` if the peer waits for the full timeout.
-    ///
-    /// A peer schedules an early election when the leader is known to be gone or the cluster is
-    /// new. Each peer gets a different time, called its election slot, so that the peers do not
-    /// split the vote.
-    var slot: Instant?
-
-    /// The time until which this peer lets another candidate go first, or `nil` if it has not
-    /// yielded to one.
-    var yieldedUntil: Instant?
-
-    /// The time at which the timer expires.
-    ///
-    /// An election slot can make it earlier than `deadline`, and letting another candidate go first
-    /// can make it later.
-    var expiry: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
 }
 
 /// The state of a candidate, which is a peer that has started an election (Figure 2, Candidates).

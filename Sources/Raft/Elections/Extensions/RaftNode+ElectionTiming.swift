@@ -13,6 +13,12 @@ extension RaftNode {
             + step.randomDuration(from: Timing.electionSlotJitter) + electionSlotDelay
     }
 
+    /// Schedules a pre-vote in this follower's slot, without waiting for the election timeout.
+    mutating func scheduleEarlyElection(after leader: NodeID?, _ step: inout Step) {
+        let slot = electionSlot(after: leader, &step)
+        role.follower?.timer.scheduleSlot(at: slot)
+    }
+
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
     /// too.
     ///
@@ -24,7 +30,7 @@ extension RaftNode {
     /// election timeout. It then tries again, and does not withdraw a second time until there is a
     /// new leader or a new term.
     mutating func yieldToCompetingPreVote(_ request: RequestVote, _ step: inout Step) {
-        guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
+        guard let follower = role.follower, !follower.timer.hasYielded else { return }
         let delay = (follower.roundTrip ?? .zero) * 2 + Timing.electionSlotInterval * 2
         let until = step.now + min(delay, timing.electionTimeout.upperBound)
         guard follower.preVote != nil || follower.timer.expiry < until else { return }
@@ -37,8 +43,7 @@ extension RaftNode {
         let isPreferred = ownRank == otherRank ? hasEarlierSlot : ownRank < otherRank
         let staysFirst = request.lastLog == log.last && isPreferred
         guard follower.preVote == nil || !staysFirst else { return }
-        role.follower?.timer.yieldedUntil = until
-        role.follower?.timer.slot = max(until, follower.timer.slot ?? until)
+        role.follower?.timer.yield(until: until)
         role.follower?.preVote = nil
     }
 
@@ -70,9 +75,9 @@ extension RaftNode {
         role.follower?.isNeededAsCandidate = true
         // After a lost election, keep the random backoff, because fixed slots would split the vote
         // again.
-        guard mayStartElection, failedElections == 0 || follower.timer.slot == nil else { return }
+        guard mayStartElection, failedElections == 0 || !follower.timer.hasSlot else { return }
         let slot = electionSlot(after: request.candidate, &step)
-        role.follower?.timer.slot = min(follower.timer.slot ?? slot, slot)
+        role.follower?.timer.scheduleSlot(noLaterThan: slot)
     }
 
     /// Returns the leader that has just been deposed, given a `message` with a higher term.
@@ -106,7 +111,7 @@ extension RaftNode {
                 + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
         role.follower?.formerLeaders.unheard = nil
-        role.follower?.timer.slot = slot
+        role.follower?.timer.scheduleSlot(at: slot)
     }
 
     /// Whether a follower should postpone its election until its disk has finished a write.

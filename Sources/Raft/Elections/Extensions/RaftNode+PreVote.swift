@@ -14,8 +14,7 @@ extension RaftNode {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
         }
-        role.follower?.timer.deadline = step.now + step.randomDuration(from: timing.electionTimeout)
-        role.follower?.timer.slot = nil
+        role.follower?.timer.restartForPreVote(until: step.randomElectionDeadline(timing))
         guard isWillingToLead(at: step.now) else { return }
         let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
         var campaign = Campaign(
