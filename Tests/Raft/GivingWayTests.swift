@@ -31,9 +31,8 @@ extension Scenario {
     /// Lets the lease run out, and then reports that the interrupted work is in the given state.
     fileprivate mutating func loseLease(work: LeaderWorkStatus = .ended) {
         run(for: .milliseconds(2_500))
-        setWork(work, interruptedIn: 5)
-        step(.clockAdvanced)
-        setWork(work)
+        report(.work(work))
+        interruptWork(in: 5)
     }
 }
 
@@ -44,7 +43,7 @@ struct GivingWayTests {
         links: LinkRating? = .unknown, timing: Timing = serviceTiming
     ) -> Scenario {
         var leader = Scenario.leading(peers: peers, priorities: priorities, timing: timing)
-        leader.setWork(.running)
+        leader.report(.work(.running))
         leader.run(for: .seconds(4), answeredBy: peers, links: links)
         return leader
     }
@@ -58,7 +57,7 @@ struct GivingWayTests {
         ]
         for (work, release) in releases {
             var node = leader()
-            node.setLeaseUsageDeadline(.until(node.now + .milliseconds(2_700)))
+            node.report(.leaseUsage(.until(node.now + .milliseconds(2_700))))
             node.loseLease(work: work)
             #expect(node.node.currentRelease == release)
             #expect(node.node.isLeader == (release == nil))
@@ -92,7 +91,7 @@ struct GivingWayTests {
     @Test("without a service, a leader survives two lost rounds, but not the loss of its majority")
     func withoutService() {
         var node = leader([0, 1, 2, 3, 4], timing: Timing())
-        node.setWork(.ended)
+        node.report(.work(.ended))
         node.run(for: .milliseconds(204))
         node.run(for: .seconds(1), answeredBy: [1, 2, 3, 4])
         #expect(node.node.isLeader)
@@ -157,7 +156,7 @@ struct LeaseReleaseTests {
     @Test("links are poor if no majority answers, and good again after 2 s without a flaw")
     func linkCheck() {
         var node = Scenario.following(1, peers: [0, 1, 2, 3, 4], timing: serviceTiming)
-        node.setWork(.ended)
+        node.report(.work(.ended))
         var request = Probe(term: 5)
         request.requestsLinkCheck = true
         let steps: [(milliseconds: Int, peers: [NodeID], expected: LinkRating)] = [

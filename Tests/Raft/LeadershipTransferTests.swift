@@ -285,7 +285,7 @@ struct LeadershipTransferTests {
         var peer = Scenario.leading()
         peer.now = peer.now + .seconds(1)
         peer.receive(.appended(true, 5), from: 1)
-        peer.setLeaseUsageDeadline(.until(peer.now + .milliseconds(70)))
+        peer.report(.leaseUsage(.until(peer.now + .milliseconds(70))))
         let request = TimeoutNow(term: 5, leader: 0, lease: .milliseconds(70))
         #expect(peer.step(.transferRequested(to: 1)).messages(to: 1) == [.timeoutNow(request)])
     }

@@ -55,7 +55,7 @@ struct PersistenceTests {
         let change = try #require(
             peer.stepWithoutDisk(request(.appended(false, 6), of: peer)).saved)
         let campaign = [Observation.preVoteStarted(7, .timeout)]
-        peer.setFlush(isSlow: isSlow)
+        peer.report(.flush(isSlow: isSlow))
         #expect(peer.wait(.seconds(1)).observations == (isSlow ? [] : campaign))
         peer.stepWithoutDisk(.persisted(change))
         #expect(peer.wait(.seconds(1)).observations == campaign)

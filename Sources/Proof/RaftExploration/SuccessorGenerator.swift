@@ -64,7 +64,11 @@ struct SuccessorGenerator {
             }
         }
         switch action {
-        case .clockAdvance: return stepOutcomes(.event(.clockAdvanced))
+        case .clockAdvance:
+            // As time passes, a leader's lease can run out and interrupt its work.
+            let mayBeInterrupted = bounds.releasesLeases && state.node.isLeader
+            return stepOutcomes(.event(.clockAdvanced))
+                + (mayBeInterrupted ? stepOutcomes(.workInterruption) : [])
         case .crash: return [restart(state)]
         case .wipe: return [wipe(state)]
         case .connectionRefused(let peer): return stepOutcomes(.event(.connectionRefused(by: peer)))
@@ -92,29 +96,37 @@ struct SuccessorGenerator {
         }
     }
 
-    /// An input to a `RaftNode`, which is either an ordinary event or a request that concerns the
-    /// membership.
+    /// An input to a `RaftNode`: an ordinary event, a request that concerns the membership, or an
+    /// interruption of the leader's work.
     private enum NodeInput {
         case event(Event, MembershipHeader? = nil)
         case reconfiguration(Reconfiguration)
+        case workInterruption
     }
 
     private func addingReleaseVariants(to nodes: [RaftNode], for input: NodeInput) -> [RaftNode] {
-        guard bounds.releasesLeases, case .event(let event, _) = input else { return nodes }
+        guard bounds.releasesLeases else { return nodes }
         let now = TimeAbstraction.now
-        return nodes.flatMap {
-            $0.releaseVariants(for: event, at: now, future: TimeAbstraction.nearFuture)
+        return switch input {
+        case .event(.clockAdvanced, _), .workInterruption:
+            nodes.flatMap { $0.workVariants(at: now, future: TimeAbstraction.nearFuture) }
+        case .event(.received(let message, _, _), _):
+            nodes.flatMap { $0.releaseVariants(receiving: message, at: now) }
+        case .event, .reconfiguration: nodes
         }
     }
 
     /// Passes an input to the matching entry point of the algorithm that is being explored.
     private func deliver(_ input: NodeInput, to node: inout RaftNode) -> Output {
         let now = TimeAbstraction.now
+        var generator = Explorer.ConstantGenerator()
         return switch input {
         case .event(.received(let message, let peer, let sequence), let membershipHeader?):
             implementation.receive(&node, message, peer, membershipHeader, sequence, now)
         case .event(let event, _): implementation.handle(&node, event, now)
         case .reconfiguration(let request): implementation.reconfigure(&node, request, now)
+        case .workInterruption:
+            node.handleWorkInterruption(in: node.durable.term, at: now, using: &generator)
         }
     }
 
@@ -154,8 +166,12 @@ struct SuccessorGenerator {
         guard node.durable.term.number <= UInt64(bounds.terms) else { return nil }
         if envelopes.isEmpty, disk == state.disk, node == timedNode { return nil }
         var invariants = Invariants()
-        if case .event(let event, _) = input {
+        switch input {
+        case .event(let event, _):
             invariants.check(from: timedNode, to: node, by: event, at: TimeAbstraction.now)
+        case .workInterruption:
+            invariants.checkWorkInterruption(from: timedNode, to: node, at: TimeAbstraction.now)
+        case .reconfiguration: break
         }
         invariants.check(node)
         for envelope in envelopes { invariants.check(envelope, from: node) }
@@ -196,7 +212,7 @@ struct SuccessorGenerator {
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
                 restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
                 using: &generator)
-        if bounds.releasesLeases { node.work = .ended }
+        if bounds.releasesLeases { node.report(.work(.ended)) }
         return PeerState(
             node: timeAbstraction.erasingTimes(of: node), disk: disk, incarnation: incarnation)
     }

@@ -56,7 +56,7 @@ struct TimeAbstraction {
     /// Nodes that differ only in their timestamps then compare as equal.
     func erasingTimes(of node: RaftNode) -> RaftNode {
         var erased = node.mappingInstants { _, _ in Self.now }
-        erased.eraseReleaseDetails()
+        erased.eraseWorkDetails()
         return erased
     }
 

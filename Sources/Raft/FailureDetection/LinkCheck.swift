@@ -76,7 +76,7 @@ extension RaftNode {
 
     /// What this peer tells its leader about its links, or `nil` if it has to pass for a peer of an
     /// earlier release (see `LeaderWorkStatus.unreported`).
-    var reportedLinks: LinkRating? { work == .unreported ? nil : linkCheck?.quality ?? .unknown }
+    var reportedLinks: LinkRating? { host.reportsWork ? linkCheck?.quality ?? .unknown : nil }
 
     /// Starts a link check, or prolongs the one that is running.
     mutating func startLinkCheck(at now: Instant) {
@@ -131,7 +131,7 @@ extension RaftNode {
             membership.contains(peer)
         else { return }
         let mayPreempt =
-            isPreempting && follower.steadySince != nil
+            host.isPreempting && follower.steadySince != nil
             && membership.priority(of: peer) > membership.priority(of: id)
         let mayRelieveCaretaker = leader.isCaretaker && !wantsToLead && follower.isWilling
         guard mayPreempt || mayRelieveCaretaker || isSlowToRenewLease(leader, at: step.now) else {

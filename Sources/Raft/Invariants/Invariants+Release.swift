@@ -1,5 +1,5 @@
 // These rules are the premises of the argument that a `LeaseRelease` is safe (see <doc:Safety>).
-// They avoid `currentRelease` and `remainingLeaseUsage`, so that they notice a bug in those too.
+// They avoid `currentRelease` and `leaseAfterGivingWay`, so that they notice a bug in those too.
 extension Invariants {
     /// Checks how a step creates, accepts or obeys the release of a lease.
     mutating func checkRelease(
@@ -46,8 +46,8 @@ extension Invariants {
         else { return expect(false, "only the leader of a term releases it") }
         guard let lease = released.release.lease else { return }
         expect(now + lease >= leader.leaseFreeFrom, "a release covers the earlier leaders' leases")
-        // The caller may have copied `old` before it reported on the work for this step.
-        guard new.work == .ended, case .until(let promisedEnd) = new.leaseUsageDeadline else {
+        // The host may have copied `old` before it reported on the work for this step.
+        guard new.host.work == .ended, case .until(let promisedEnd) = new.host.leaseUsage else {
             return expect(false, "a release shortens no lease while the work may be running")
         }
         expect(now + lease >= promisedEnd, "a release covers what was promised to clients")

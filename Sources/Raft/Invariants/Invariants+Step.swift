@@ -30,6 +30,13 @@ extension Invariants {
         checkRelease(from: old, to: new, by: event, at: now)
     }
 
+    /// Checks a step of `handleWorkInterruption`, which may do only what an expired timer may.
+    package mutating func checkWorkInterruption(
+        from old: RaftNode, to new: RaftNode, at now: Instant
+    ) {
+        check(from: old, to: new, by: .clockAdvanced, at: now)
+    }
+
     private mutating func checkTerm(from old: RaftNode, to new: RaftNode, by event: Event) {
         var allowedTerms = [old.durable.term.next]
         if case .received(let message, _, _) = event {

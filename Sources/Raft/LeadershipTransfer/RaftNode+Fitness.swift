@@ -20,7 +20,7 @@ extension RaftNode {
     /// have to start its service qualifies too. That is needed for peers that use the `RaftPeer`
     /// library, because they never report that they are ready.
     package func successorWithReadyService(at now: Instant, orCold: Bool = false) -> NodeID? {
-        guard fitness.readiness == .warming, let leader = role.leader,
+        guard host.fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer
                 || now >= leader.electionTime + Self.minFitnessHandOverInterval
         else { return nil }
@@ -76,7 +76,7 @@ extension RaftNode {
     /// The delay lets all healthy peers go first.
     var electionSlotDelay: Duration {
         if hasPoorLinks { return timing.heartbeatInterval * 2 }
-        return fitness.rank > .healthy(.cold)
+        return host.fitness.rank > .healthy(.cold)
             ? Timing.electionSlotInterval * membership.members.count : .zero
     }
 
@@ -90,6 +90,7 @@ extension RaftNode {
         guard failedElections == 0 else { return Fitness() }
         guard !hasPoorLinks else { return Fitness(failure: .init(.network)) }
         guard !isLastResort else { return Fitness(failure: .init(.drained)) }
+        let fitness = host.fitness
         return Fitness(fitness.rank == .healthy(.ready) ? .ready : .cold, failure: fitness.failure)
     }
 

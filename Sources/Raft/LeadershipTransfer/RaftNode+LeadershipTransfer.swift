@@ -109,7 +109,7 @@ extension RaftNode {
             let missingEntries = keepsUp ? 0 : log.last.index.number - follower.match.number
             let logRank = follower.isUpToDate(with: log) ? 0 : 1
             let contactRank = lastAnswered >= recent ? 0 : 1
-            let priorityRank = follower.peer == recentRuns?.fallbackPeer ? Int.min : -priority
+            let priorityRank = follower.peer == host.recentRuns?.fallbackPeer ? Int.min : -priority
             ranks.append(
                 (
                     missingEntries, logRank, contactRank, follower.fitness.rank, priorityRank,

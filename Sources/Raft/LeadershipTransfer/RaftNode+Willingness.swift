@@ -108,7 +108,7 @@ extension RaftNode {
     /// Whether this leader can keep running the service while it waits for a suitable successor.
     package var canPostponeHandOver: Bool {
         guard let leader = role.leader else { return false }
-        return !leader.isDeaf && !leader.isCaretaker && fitness.reason != .network
+        return !leader.isDeaf && !leader.isCaretaker && host.fitness.reason != .network
     }
 
     /// Returns the best successor for a leader that cannot run the service, or `nil` if it should
@@ -161,7 +161,7 @@ extension RaftNode {
     private func isStableEnoughToPreempt(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool
     {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
-        guard fitness.readiness == .cold || follower.fitness.readiness == .ready else {
+        guard host.fitness.readiness == .cold || follower.fitness.readiness == .ready else {
             return false
         }
         return follower.hasTrustedLinks && follower.keepsUp(at: now, timing)

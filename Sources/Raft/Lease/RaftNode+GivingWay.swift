@@ -1,28 +1,13 @@
-/// What the caller of a node knows about the work that runs under the lease, such as the service.
-package enum LeaderWorkStatus: Hashable, Sendable {
-    /// The caller does not say.
-    ///
-    /// A program that drives a node directly may rely on the whole lease, and may transmit only the
-    /// public fields of a message. Its node therefore takes no part in the release of a lease.
-    case unreported
-    /// The work is running or still stopping.
-    case running
-    /// Nothing of the work is left.
-    case ended
-    /// Waiting for the work is pointless, but a part of it may still be running.
-    case abandoned
-}
-
 // A leader whose lease is not renewed in time has to stop its service. If it kept leading, its
 // heartbeats would keep the followers loyal, and the service would run nowhere. So it *gives way*:
 // it steps down, and tells the others with a `LeaseRelease`.
 extension RaftNode {
     /// Whether this peer has work that must stop before the lease ends.
-    var hasService: Bool { work != .unreported && timing.leaseNotice > .zero }
+    var hasService: Bool { host.reportsWork && timing.leaseNotice > .zero }
 
     /// Whether this peer is a leader, and all followers that it has heard understand a release.
     var canReleaseLease: Bool {
-        guard work != .unreported, let leader = role.leader else { return false }
+        guard host.reportsWork, let leader = role.leader else { return false }
         return leader.followers.allSatisfy { $0.links != nil || $0.lastAnsweredSendTime == nil }
     }
 
@@ -33,9 +18,9 @@ extension RaftNode {
     /// way, and peer 2 starts the service a few milliseconds later.
     ///
     /// A leader without running work has lost nothing yet, so it first probes its followers.
-    mutating func giveWayIfLeaseIsLost(_ step: inout Step) {
-        guard let leader = role.leader, work != .running,
-            interruptedTerm == durable.term || leader.isOutOfTouch,
+    mutating func giveWayIfLeaseIsLost(isWorkInterrupted: Bool, _ step: inout Step) {
+        guard let leader = role.leader, host.work != .running,
+            isWorkInterrupted || leader.isOutOfTouch,
             canReleaseLease, mayBeReplaced(leader, at: step.now)
         else { return }
         giveWay(&step)
@@ -45,7 +30,8 @@ extension RaftNode {
     mutating func giveWay(_ step: inout Step) {
         guard canReleaseLease else { return stepDown(.lostQuorum, &step) }
         // Only a leader knows when the earlier leases end, so this must precede the step-down.
-        let lease = work == .ended ? remainingLeaseUsage(at: step.now) : nil
+        let lease = host.leaseAfterGivingWay(
+            earlierLeasesEnd: leaseFreeFrom ?? step.now, at: step.now)
         stepDown(.lostQuorum, &step)
         adoptRelease(LeaseRelease(leader: id, lease: lease), &step)
         linkCheck?.quality = .poor
@@ -94,7 +80,7 @@ extension RaftNode {
         return switch follower.fitness.rank {
         // A failure in term zero means that the program is missing. Such a follower is worth a try
         // only if the service has failed on this leader too.
-        case .failed(.zero), .failing, .lastResort: fitness.failure != nil
+        case .failed(.zero), .failing, .lastResort: host.fitness.failure != nil
         case .healthy, .failed: true
         }
     }

@@ -1,31 +1,9 @@
-/// The time until which a client or the service may still rely on this leader's lease.
-///
-/// If the leader hands over, its successor must wait until then before it claims its own lease.
-package enum LeaseUsageDeadline: Hashable, Sendable {
-    /// The lease may be in use until the given time, because it was promised to a client for that
-    /// long.
-    case until(Instant)
-    /// The leader cannot stop the work that it began under the lease.
-    ///
-    /// The next leader must therefore wait as long as it would after a crash.
-    case unbounded
-}
-
 extension RaftNode {
-    /// Returns how long this leader's lease, or an earlier one, may still be in use once the
-    /// leader's work has ended, or `nil` if that is unknown.
-    func remainingLeaseUsage(at now: Instant) -> Duration? {
-        switch leaseUsageDeadline {
-        case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
-        case .unbounded: nil
-        }
-    }
-
     /// Returns the `TimeoutNow` request for a leadership transfer.
     ///
     /// The request says how long this leader's lease, or an earlier one, may still be in use.
     func timeoutNowRequest(for transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
-        let lease = remainingLeaseUsage(at: now)
+        let lease = host.leaseAfterHandOver(earlierLeasesEnd: leaseFreeFrom ?? now, at: now)
         var request = TimeoutNow(term: transfer.request.term, leader: id, lease: lease)
         request.isLeaderDeaf = transfer.request.isLeaderDeaf
         return request

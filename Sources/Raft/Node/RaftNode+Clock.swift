@@ -1,7 +1,7 @@
 extension RaftNode {
     /// Does all the work whose deadline has passed, such as sending heartbeats, repeating requests
     /// or starting an election.
-    mutating func handleTimers(_ step: inout Step) {
+    mutating func handleTimers(isWorkInterrupted: Bool = false, _ step: inout Step) {
         probeForVotingRights(&step)
         probeAfterRestart(&step)
         handleLeasePromiseTimers(&step)
@@ -9,7 +9,8 @@ extension RaftNode {
         switch role {
         case .follower(let follower): handleFollowerTimers(follower, &step)
         case .candidate(let candidate): handleCandidateTimers(candidate, &step)
-        case .leader(let leader): handleLeaderTimers(leader, &step)
+        case .leader(let leader):
+            handleLeaderTimers(leader, isWorkInterrupted: isWorkInterrupted, &step)
         }
         continueLinkCheck(&step)
     }
@@ -45,13 +46,15 @@ extension RaftNode {
     ///
     /// The leader steps down instead if no majority has replied for the maximum election timeout
     /// (dissertation §6.2), or if it has lost its lease and can be replaced.
-    private mutating func handleLeaderTimers(_ leader: Leader, _ step: inout Step) {
+    private mutating func handleLeaderTimers(
+        _ leader: Leader, isWorkInterrupted: Bool, _ step: inout Step
+    ) {
         let contact = lastQuorumContact(of: leader, at: step.now)
         guard step.now < contact + timing.electionTimeout.upperBound else {
             return giveWay(&step)
         }
         if let due = leader.failureDetector.deadline, step.now >= due { probeFollowers(&step) }
-        giveWayIfLeaseIsLost(&step)
+        giveWayIfLeaseIsLost(isWorkInterrupted: isWorkInterrupted, &step)
         if let transfer = leader.transfer, step.now >= transfer.deadline { continueTransfer(&step) }
         guard isLeader else { return }
         // Rewind to the unanswered entries before sending heartbeats. Otherwise, a heartbeat and a

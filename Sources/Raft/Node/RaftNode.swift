@@ -145,48 +145,8 @@ public struct RaftNode: Hashable, Sendable {
     /// A reply counts only if it answers a request from the same run.
     var incarnation: Incarnation
 
-    /// The time until which a client or the service may rely on this peer's lease, even if the peer
-    /// hands over.
-    ///
-    /// The caller keeps this value up to date.
-    package var leaseUsageDeadline = LeaseUsageDeadline.until(.zero)
-
-    /// Whether work is running under this peer's lease.
-    ///
-    /// The caller keeps this value up to date.
-    package var work = LeaderWorkStatus.unreported
-
-    /// The term in which the work has been told to stop, because the lease was not renewed in time.
-    ///
-    /// Before the caller restarts that work, it sets this value for one ``Event/clockAdvanced``, in
-    /// which the leader may give way.
-    package var interruptedTerm: Term?
-
-    /// Whether this peer is configured to hand over to a follower with a higher priority.
-    ///
-    /// The caller keeps this value up to date.
-    package var isPreempting = false
-
-    /// How well the service would work on this peer if the peer were the leader.
-    ///
-    /// The caller keeps this value up to date.
-    package var fitness = Fitness()
-
-    /// Where the service has last worked and failed, or `nil` if the cluster has no service.
-    ///
-    /// The caller keeps this value up to date.
-    package var recentRuns: RecentRuns?
-
-    /// The last log index that this follower may acknowledge, or `nil` if there is no limit.
-    ///
-    /// The caller sets a limit while the state machine is far behind with applying entries. To the
-    /// leader, this looks like a slow disk, so it stops sending entries.
-    package var lastAcceptableIndex: LogIndex?
-
-    /// Whether the disk flush that is in progress has taken longer than a heartbeat interval.
-    ///
-    /// The caller keeps this value up to date.
-    package var isFlushSlow = false
+    /// What the program that runs this node has reported about the work and the disk.
+    package internal(set) var host = HostStatus()
 
     /// The number of consecutive elections that this peer has lost, which determines its backoff.
     var failedElections = 0
@@ -316,6 +276,24 @@ public struct RaftNode: Hashable, Sendable {
         case .proposedTogether(let commands): propose(commands, &step)
         case .snapshotTaken(let snapshot): compactLog(snapshot, &step)
         }
+        return finishStep(&step, since: before)
+    }
+
+    /// Records what the host reports about the work or the disk, without taking a step.
+    package mutating func report(_ report: HostReport) {
+        host.apply(report, lastIndex: log.last.index)
+    }
+
+    /// Takes a step because the work of `term` was stopped when its lease was not renewed in time.
+    ///
+    /// The host calls this before it restarts that work, so that the leader can give way instead.
+    /// The step also runs all timers that are due.
+    package mutating func handleWorkInterruption(
+        in term: Term, at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> Output {
+        var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
+        let before = durable
+        handleTimers(isWorkInterrupted: term == durable.term, &step)
         return finishStep(&step, since: before)
     }
 

@@ -108,7 +108,7 @@ extension RaftNode {
             term: durable.term, isSuccess: isSuccess, conflict: conflict,
             isWilling: isWillingToLead(at: step.now), match: match, received: received,
             isAhead: isAhead)
-        reply.fitness = fitness
+        reply.fitness = host.fitness
         reply.links = reportedLinks
         if step.holdTime >= .milliseconds(1) { reply.held = step.holdTime }
         step.sendReply(.appendEntriesReply(reply), to: peer)

@@ -133,7 +133,7 @@ extension RaftNode {
     /// earlier release takes success to mean that everything it sent is on disk.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
         let saved = min(persistedIndex, max(last, role.follower?.following?.matchIndex ?? last))
-        let match = min(saved, lastAcceptableIndex ?? saved)
+        let match = host.lastIndexToAcknowledge(saved: saved)
         let known = max(log.last, votingRights?.log ?? .zero)
         replyToAppendEntries(
             match >= last, conflict: match >= last ? nil : match.next, match: match,

@@ -212,7 +212,7 @@ struct DetachedStateMachineTests {
             activity.callNumber = Int(applied)
             activity.lastApplied = LogIndex(applied)
             peer.take(.stateMachineSampled(activity))
-            return peer.node.fitness.readiness == .warming ? committed : nil
+            return peer.node.host.fitness.readiness == .warming ? committed : nil
         }
         #expect(warming == [7, 8])
     }

@@ -108,19 +108,21 @@ struct Scenario {
 
     /// Sets how soon the service would be available on this peer.
     mutating func setReadiness(_ readiness: Fitness.ServiceReadiness) {
-        node.fitness.readiness = readiness
+        var fitness = node.host.fitness
+        fitness.readiness = readiness
+        report(.fitness(fitness))
     }
 
-    mutating func setFailure(_ failure: Fitness.ServiceFailure) { node.fitness.failure = failure }
-
-    mutating func setWork(_ work: LeaderWorkStatus, interruptedIn term: Term? = nil) {
-        node.work = work
-        node.interruptedTerm = term
+    mutating func setFailure(_ failure: Fitness.ServiceFailure) {
+        report(.fitness(Fitness(node.host.fitness.readiness, failure: failure)))
     }
 
-    mutating func setFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
+    mutating func report(_ report: HostReport) { node.report(report) }
 
-    mutating func setLeaseUsageDeadline(_ use: LeaseUsageDeadline) { node.leaseUsageDeadline = use }
+    /// Tells the peer that the work of `term` was stopped for lack of a lease.
+    mutating func interruptWork(in term: Term) {
+        _ = saving(outcome(of: node.handleWorkInterruption(in: term, at: now, using: &generator)))
+    }
 
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult

@@ -219,7 +219,7 @@ extension LogLine {
             case .drained: "this peer is drained"
             case .deaf: "no peer answers this one any longer"
             case .priority where node.isLeaving: "this peer leaves the cluster"
-            case .priority where node.fitness.reason == .network:
+            case .priority where node.host.fitness.reason == .network:
                 "this machine cannot run the service"
             case .priority: "that peer has a higher priority"
             }

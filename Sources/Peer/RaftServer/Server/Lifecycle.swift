@@ -134,13 +134,16 @@ extension RaftServer {
         }
     }
 
+    /// The term whose work was interrupted, once that work is no longer running.
+    var endedInterruption: Term? { workState == .running ? nil : interruptedTerm }
+
     /// Lets the leader give way after its work has ended for lack of a lease.
     ///
     /// The decision cannot wait for the node's next timer, because a late reply may have renewed
     /// the lease, and the work would then restart at once.
     mutating func giveWayIfWorkWasInterrupted(_ step: inout ServerStep) {
-        guard interruptedTerm != nil, workState != .running else { return }
-        if node.isLeader { stepNode(.clockAdvanced, &step) }
+        guard let term = endedInterruption else { return }
+        if node.isLeader { stepNode(afterInterruptionIn: term, &step) }
         interruptedTerm = nil
     }
 

@@ -34,11 +34,8 @@ extension RaftServer {
             ?? []
         for command in queued { pendingRequests.markApplied(command) }
         let waitingBytes = applyState?.queue?.waitingBytes ?? 0
-        if waitingBytes > StateMachineQueue.maximumWaitingBytes {
-            node.lastAcceptableIndex = node.lastAcceptableIndex ?? node.log.last.index
-        } else {
-            node.lastAcceptableIndex = nil
-        }
+        let isOverloaded = waitingBytes > StateMachineQueue.maximumWaitingBytes
+        node.report(.stateMachine(isOverloaded: isOverloaded))
     }
 
     /// Returns whether there are pending commands that cannot be acknowledged yet, because an

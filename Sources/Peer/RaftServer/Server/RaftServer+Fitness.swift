@@ -9,8 +9,8 @@ extension RaftServer {
     ///
     /// The caller must keep this value up to date.
     package var fitness: Fitness {
-        get { node.fitness }
-        set { node.fitness = newValue }
+        get { node.host.fitness }
+        set { node.report(.fitness(newValue)) }
     }
 
     /// Whether this peer is a witness, which votes but is not meant to lead.

@@ -13,27 +13,25 @@ extension RaftServer {
     ///
     /// Call this method in every step if the peer has a service.
     package mutating func recordRuns(of health: ServiceHealth) {
-        if node.recentRuns == nil { node.recentRuns = RecentRuns() }
-        let id = node.id
+        var runs = node.host.recentRuns ?? RecentRuns()
         while recordedFailedRuns < health.failedRuns {
-            node.recentRuns?.recordFailure(on: id)
+            runs.recordFailure(on: node.id)
             recordedFailedRuns += 1
         }
-        if health.isProven, node.isLeader {
-            node.recentRuns = RecentRuns(lastWorkingPeer: id)
-        }
+        if health.isProven, node.isLeader { runs = RecentRuns(lastWorkingPeer: node.id) }
+        node.report(.recentRuns(runs))
     }
 
     /// Returns `health` with the failed runs of all machines, if this peer leads.
     package func addingRecentRuns(to health: ServiceHealth) -> ServiceHealth {
         var health = health
-        if node.isLeader { health.recentlyFailedPeers = node.recentRuns?.failedPeers ?? [] }
+        if node.isLeader { health.recentlyFailedPeers = node.host.recentRuns?.failedPeers ?? [] }
         return health
     }
 
     /// The value for this leader's messages, or `nil` if the receiver assumes it anyway.
     var recentRunsToSend: RecentRuns? {
-        guard let runs = node.recentRuns else { return nil }
+        guard let runs = node.host.recentRuns else { return nil }
         let hasWorkedElsewhere = runs.lastWorkingPeer.map { $0 != node.id } ?? false
         return hasWorkedElsewhere || !runs.failedPeers.isEmpty ? runs : nil
     }
@@ -41,20 +39,21 @@ extension RaftServer {
     /// Adopts what the current leader says about the recent runs.
     mutating func adoptRecentRuns(from message: Message) {
         // A witness without a service may lead for a moment, and has to pass the value on.
-        guard node.recentRuns != nil || lacksCommand else { return }
-        switch message {
-        case .appendEntries(let request)
-        where request.term >= node.durable.term && request.isEmpty:
-            node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
-        // The request of a dead leader was prepared in advance, and knows less than its heartbeats.
-        case .timeoutNow(let request)
-        where request.term == node.durable.term && !request.isLeaderDead:
-            node.recentRuns = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
-        case .probe(let probe) where probe.term == node.durable.term:
-            node.recentRuns = probe.recentRuns ?? node.recentRuns
-        case .probeReply(let reply) where node.recentRuns == RecentRuns():
-            node.recentRuns = reply.recentRuns ?? node.recentRuns
-        default: break
-        }
+        guard node.host.recentRuns != nil || lacksCommand else { return }
+        let runs: RecentRuns? =
+            switch message {
+            case .appendEntries(let request)
+            where request.term >= node.durable.term && request.isEmpty:
+                request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+            // The request of a dead leader was prepared in advance, and knows less than its
+            // heartbeats.
+            case .timeoutNow(let request)
+            where request.term == node.durable.term && !request.isLeaderDead:
+                request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+            case .probe(let probe) where probe.term == node.durable.term: probe.recentRuns
+            case .probeReply(let reply) where node.host.recentRuns == RecentRuns(): reply.recentRuns
+            default: nil
+            }
+        if let runs { node.report(.recentRuns(runs)) }
     }
 }

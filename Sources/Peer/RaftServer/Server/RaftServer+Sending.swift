@@ -82,8 +82,8 @@ extension RaftServer {
         case .probeReply(var reply):
             membersPolicy.annotateProbeReply(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
-            if node.recentRuns?.failedPeers.contains(peer) == true {
-                reply.recentRuns = node.recentRuns
+            if node.host.recentRuns?.failedPeers.contains(peer) == true {
+                reply.recentRuns = node.host.recentRuns
             }
             return .probeReply(reply)
         case .appendEntries(var request) where request.isEmpty:

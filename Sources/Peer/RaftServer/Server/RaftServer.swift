@@ -217,7 +217,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             if node.isLeader {
                 step.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: step.now))
             }
-            stepNode(.clockAdvanced, &step)
+            if let term = endedInterruption {
+                // This runs the timers too, but lets the leader give way before it sends heartbeats.
+                stepNode(afterInterruptionIn: term, &step)
+            } else {
+                stepNode(.clockAdvanced, &step)
+            }
         case .wallClock(let seconds):
             wallClock = WallClockReading(seconds: seconds, readTime: step.now)
         case .event(.snapshotTaken(let snapshot)): handleFinishedSnapshot(snapshot, &step)
@@ -318,18 +323,28 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
     mutating func stepNode(_ event: Event, _ step: inout ServerStep) -> ProposalOutcome? {
-        runNodeStep(for: event, &step) { $0.handle(event, at: $1, using: &$2) }
+        runNodeStep(for: .event(event), &step) { $0.handle(event, at: $1, using: &$2) }
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
     mutating func stepNode(_ reconfiguration: Reconfiguration, _ step: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
-        runNodeStep(for: nil, &step) { $0.reconfigure(reconfiguration, at: $1, using: &$2) }
+        runNodeStep(for: .reconfiguration, &step) {
+            $0.reconfigure(reconfiguration, at: $1, using: &$2)
+        }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
         memoryTracker = ClusterMemoryTracker(
             ClusterMemory(), restoring: .empty, others: [], at: step.now)
+    }
+
+    /// Tells the Raft node that the work of `term` has ended for lack of a lease, and processes the
+    /// node's output.
+    mutating func stepNode(afterInterruptionIn term: Term, _ step: inout ServerStep) {
+        runNodeStep(for: .workInterruption, &step) {
+            $0.handleWorkInterruption(in: term, at: $1, using: &$2)
+        }
     }
 
     /// Passes a peer's message to the Raft node, and processes the node's output.
@@ -340,7 +355,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) {
         distantFollowers.measureRoundTrip(
             message, from: peer, sequence: sequence, node, at: step.now)
-        runNodeStep(for: .received(message, from: peer, sequence: sequence), &step) {
+        runNodeStep(for: .event(.received(message, from: peer, sequence: sequence)), &step) {
             $0.receiveMessage(
                 message, from: peer, membershipHeader, sequence: sequence, at: $1, using: &$2)
         }
@@ -353,44 +368,50 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
     private mutating func runNodeStep(
-        for event: Event?, _ step: inout ServerStep,
+        for cause: NodeStep.Cause, _ step: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
         flushAppendEntriesBatch(&step)
         let old = settings.recordsNodeSteps ? node : nil
-        node.leaseUsageDeadline = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
-        node.work = workStatus
-        node.interruptedTerm = interruptedTerm
-        node.isPreempting = settings.isPreempting
-        let writeDuration = step.now - (diskHealth.writeStartTime ?? step.now)
-        node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
+        reportWorkAndDiskToNode(at: step.now)
         let output = body(&node, step.now, &step.generator)
         if let old {
             step.output.steps.append(
                 NodeStep(
-                    inputIndex: step.inputIndex, event: event, old: old, new: node, output: output))
+                    inputIndex: step.inputIndex, cause: cause, old: old, new: node, output: output))
         }
         send(output.requests, &step)
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { step.save($0) }
         for reply in promises.replies { sendMessage(reply, &step) }
         applyCommitted(promises, &step)
-        recordObservations(output.observations, after: event, &step)
+        recordObservations(output.observations, after: cause, &step)
         endPauseIfAnotherPeerLeads(&step)
         return output.proposal
+    }
+
+    /// Tells the node the facts that it reads only during its steps.
+    private mutating func reportWorkAndDiskToNode(at now: Instant) {
+        node.report(.work(workStatus))
+        node.report(.leaseUsage(workState == .stuck ? .unbounded : .until(reportedLeaseEnd)))
+        node.report(.preemption(isOn: settings.isPreempting))
+        let writeDuration = now - (diskHealth.writeStartTime ?? now)
+        node.report(.flush(isSlow: writeDuration > node.timing.heartbeatInterval))
     }
 }
 
 extension RaftServer {
     /// Counts and logs the observations of the Raft node, and announces any change of leader.
     private mutating func recordObservations(
-        _ observations: [Observation], after event: Event?, _ step: inout ServerStep
+        _ observations: [Observation], after cause: NodeStep.Cause, _ step: inout ServerStep
     ) {
         for observation in observations {
             counters.countObservation(observation)
-            leaderHistory.recordLeaderChange(in: observation, after: event, of: node, at: step.now)
+            leaderHistory.recordLeaderChange(
+                in: observation, after: cause.event, of: node, at: step.now)
             if clusterHealth.shouldLog(observation, at: step.now) {
-                step.log(LogLine(observation, of: node, isReconfiguration: event == nil))
+                step.log(
+                    LogLine(observation, of: node, isReconfiguration: cause == .reconfiguration))
             }
             if observation == .bootstrapped, settings.usesFencingTokens {
                 step.log(.fencingTokenStartsAtOne)

@@ -54,12 +54,18 @@ package struct NodeStep: Hashable, Sendable {
     /// It equals the number of inputs if the step was taken after all of them.
     package let inputIndex: Int
 
-    /// The event that the node handled.
-    ///
-    /// The value is `nil` if the step was a reconfiguration.
-    package let event: Event?
+    package let cause: Cause
     package let old, new: RaftNode
     package let output: Output
+
+    /// What made the node take a step.
+    package enum Cause: Hashable, Sendable {
+        case event(Event)
+        case reconfiguration
+        case workInterruption
+
+        package var event: Event? { if case .event(let event) = self { event } else { nil } }
+    }
 }
 
 /// The actions that the host must perform after a step of a ``RaftServer``.

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftServer
 
 /// Checks that an election starts only with a majority of pre-votes for its term (dissertation
 /// §9.6).
@@ -18,7 +19,11 @@ struct PreVoteChecker: Sendable {
     init(peers: Int) { quorum = peers / 2 + 1 }
 
     /// Checks one step of a node, which may receive a pre-vote request or start an election.
-    mutating func checkStep(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
+    mutating func checkStep(_ cause: NodeStep.Cause, from old: RaftNode, to new: RaftNode)
+        -> [String]
+    {
+        guard cause != .reconfiguration else { return [] }
+        let event = cause.event
         if case .received(.requestVote(let request), let peer, _) = event, request.isPreVote {
             lastRequests[new.id] = (peer, request.term)
             return []

@@ -20,21 +20,26 @@ extension SimulationChecker {
         let promises = step.output.release { _ in }
         var invariants = Invariants()
         invariants.check(node)
-        if let event = step.event {
-            invariants.check(from: step.old, to: node, by: event, at: instant)
+        switch step.cause {
+        case .event(let event): invariants.check(from: step.old, to: node, by: event, at: instant)
+        case .workInterruption:
+            invariants.checkWorkInterruption(from: step.old, to: node, at: instant)
+        case .reconfiguration: break
         }
         for request in step.output.requests { invariants.check(request, from: node) }
-        var violations = step.event.map { preVotes.checkStep($0, from: step.old, to: node) } ?? []
+        var violations = preVotes.checkStep(step.cause, from: step.old, to: node)
         for reply in promises.replies {
             invariants.check(reply, from: node)
             if reply.message.grantsPreVote { preVotes.recordGrant(of: node.id, to: reply.to) }
         }
-        if case .willingness(let isWilling) = step.event {
+        if case .event(.willingness(let isWilling)) = step.cause {
             priorities.isDrained[index] = !isWilling
             priorities.reclaimedTerms[index] = nil
         }
         // A leader that begins to hand over gives its lease up.
-        if case .transferRequested = step.event, node.isLeader, node.lease(at: instant) == nil {
+        if case .event(.transferRequested) = step.cause, node.isLeader,
+            node.lease(at: instant) == nil
+        {
             leases.endLease(of: index, at: now)
         }
         if step.old.isLeader, node.currentRelease?.lease != nil {
@@ -67,8 +72,8 @@ extension SimulationChecker {
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
         // The server updates the node's fitness and its recent runs without a node step, so those
         // changes are ignored.
-        nodes[index]?.fitness = node.fitness
-        nodes[index]?.recentRuns = node.recentRuns
+        nodes[index]?.report(.fitness(node.host.fitness))
+        if let runs = node.host.recentRuns { nodes[index]?.report(.recentRuns(runs)) }
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {
@@ -281,7 +286,7 @@ extension NodeStep {
     /// been appended, and the reason for the refusal must be true.
     fileprivate var proposalViolations: [String] {
         let command: [UInt8]
-        switch event {
+        switch cause.event {
         case .proposed(let single): command = single
         case .proposedTogether(let parts): command = parts.last ?? []
         default: return []

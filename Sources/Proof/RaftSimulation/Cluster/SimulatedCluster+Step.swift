@@ -118,7 +118,7 @@ extension SimulatedCluster {
                 checker.machines[index].lastContacts[packet.sender] = (disk, now)
             }
             let events = steps.indices.compactMap {
-                inputs.count == 1 || steps[$0].inputIndex == position ? steps[$0].event : nil
+                inputs.count == 1 || steps[$0].inputIndex == position ? steps[$0].cause.event : nil
             }
             let incarnation = peers[index].incarnation
             reportViolations(
@@ -142,7 +142,7 @@ extension SimulatedCluster {
     private mutating func trackClusterOfMachine(
         after step: NodeStep, at index: Int
     ) {
-        if step.event == nil, let record = step.new.record {
+        if step.cause == .reconfiguration, let record = step.new.record {
             let applied = step.old.commitIndex
             reportViolations(
                 checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),

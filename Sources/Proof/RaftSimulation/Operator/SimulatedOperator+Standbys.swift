@@ -38,7 +38,7 @@ extension SimulatedOperator {
 
     private mutating func awaitReadyStandbys(on indices: [Int]) {
         let isReady = cluster.run(within: Self.standbyReadyTimeout) { cluster in
-            indices.allSatisfy { cluster.peers[$0].node.fitness.readiness == .ready }
+            indices.allSatisfy { cluster.peers[$0].node.host.fitness.readiness == .ready }
         }
         if !isReady, hasNoViolations {
             cluster.reportViolation("a healed standby never gets ready")

@@ -58,7 +58,9 @@ struct Recorder: Sendable {
     private func cause(of input: ServiceInput, _ steps: [NodeStep]) -> Recording.EventCause {
         if let datagramBeingRead { return .datagram(datagramBeingRead) }
         if case .peer(.tick) = input { return .input(.clock) }
-        return switch steps.last?.event {
+        // The work is interrupted because the time of its lease is up.
+        if steps.last?.cause == .workInterruption { return .input(.clock) }
+        return switch steps.last?.cause.event {
         case .clockAdvanced: .input(.clock)
         case .transferRequested: .input(.transfer)
         case .proposed, .proposedTogether: .input(.proposal)
@@ -145,6 +147,6 @@ extension NodeStep {
     ///
     /// A completed disk write is left out unless it made the node log something.
     fileprivate var isWorthRecording: Bool {
-        if case .persisted = event { !output.observations.isEmpty } else { true }
+        if case .event(.persisted) = cause { !output.observations.isEmpty } else { true }
     }
 }

@@ -121,7 +121,7 @@ extension RaftNode {
     /// for itself would be saved slowly too. The other peers would then elect a different candidate
     /// in the meantime.
     var shouldPostponeElectionForDisk: Bool {
-        let isSavingTermSlowly = isFlushSlow && isSavingState
+        let isSavingTermSlowly = host.isFlushSlow && isSavingState
         return isSavingVote || isSavingTermSlowly
     }
 

@@ -5,7 +5,9 @@ extension RaftNode {
     var wantsToLead: Bool { !isDrained && isEligibleToLead }
 
     /// Whether this peer has a working network and is not a witness (a peer with priority 0).
-    var isEligibleToLead: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
+    var isEligibleToLead: Bool {
+        host.fitness.reason != .network && membership.priority(of: id) > 0
+    }
 
     /// Whether this peer is allowed to become a candidate in the next term.
     ///

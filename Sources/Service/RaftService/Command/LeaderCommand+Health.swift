@@ -95,7 +95,7 @@ extension LeaderCommand {
     mutating func restoreFailureAfterExit(_ node: RaftNode, at now: Instant) {
         guard settings.exitPolicy == .exit, settings.checkScope == .leader, !node.isLeader,
             !hasFailure, healthTracker.health.failedRuns == 0,
-            node.recentRuns?.failedPeers.contains(node.id) == true
+            node.host.recentRuns?.failedPeers.contains(node.id) == true
         else { return }
         healthTracker.handle(.disqualified(node.durable.term), at: now)
     }

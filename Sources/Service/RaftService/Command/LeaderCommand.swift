@@ -400,7 +400,7 @@ extension LeaderCommand {
             report.timeUntilRestart = nextTry
             report.reason = "\(failure)"
         }
-        report.failing = node.fitness.reason
+        report.failing = node.host.fitness.reason
         // A unit that is still executing its `ExecStop=` may overlap with the service on the next
         // leader.
         if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
