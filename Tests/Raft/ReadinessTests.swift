@@ -75,17 +75,20 @@ struct ReadinessTests {
         #expect(cold.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: false)])
     }
 
+    private func readySuccessor(of leader: Scenario) -> NodeID? {
+        leader.node.rankSuccessors(at: leader.now).choose(for: .warmingUp(acceptsCold: false))
+    }
+
     @Test(
         "a leader whose service is still warming up hands over to a follower whose service is ready"
     )
     func warmingLeader() {
         var leader = Scenario.leading()
         answer(&leader, [.cold, .ready])
-        #expect(leader.node.successorWithReadyService(at: leader.now) == nil)
         leader.setReadiness(.warming)
-        #expect(leader.node.successorWithReadyService(at: leader.now) == 2)
+        #expect(readySuccessor(of: leader) == 2)
         lead(&leader, rounds: 1, [.cold, .warming])
-        #expect(leader.node.successorWithReadyService(at: leader.now) == nil)
+        #expect(readySuccessor(of: leader) == nil)
     }
 
     @Test(
@@ -97,9 +100,9 @@ struct ReadinessTests {
         peer.receive(.timeoutNow(5, from: 1), from: 1)
         peer.receive(.voted(true, 6), from: 2)
         lead(&peer, rounds: 9, [.ready, .ready])
-        #expect(peer.node.successorWithReadyService(at: peer.now) == nil)
+        #expect(readySuccessor(of: peer) == nil)
         lead(&peer, rounds: 1, [.ready, .ready])
-        #expect(peer.node.successorWithReadyService(at: peer.now) == 1)
+        #expect(readySuccessor(of: peer) == 1)
     }
 
     @Test(

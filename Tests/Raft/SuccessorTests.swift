@@ -27,7 +27,9 @@ struct SuccessorTests {
     }
 
     private var ready: [NodeID] {
-        [1, 2].filter { leader.node.hasSuccessorThatKeepsUp($0, at: leader.now) }
+        [1, 2].filter {
+            leader.node.rankSuccessors(at: leader.now).blocker(ofTransferTo: $0) == nil
+        }
     }
 
     private var preferred: NodeID? {
@@ -64,7 +66,8 @@ struct SuccessorTests {
         run(rounds: 1, saving: [2])
         run(rounds: 8, saving: [])
         #expect(leader.node.successors(at: leader.now) == [2, 1])
-        #expect(!leader.node.hasSuccessorThatKeepsUp(nil, at: leader.now))
+        #expect(
+            leader.node.rankSuccessors(at: leader.now).blocker(ofTransferTo: nil) == .laggingLog)
     }
 
     @Test(

@@ -75,7 +75,7 @@ extension MembersPolicy {
     func knowsDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.membershipHeader else { return false }
-            return header.clusterID == nil && node.isFollowerResponsive(peer, at: now)
+            return header.clusterID == nil && node.isFollowerLive(peer, at: now)
         }
     }
 
@@ -150,7 +150,9 @@ extension MembershipPlanner {
         let hasSuccessor = !node.successors(at: now).isEmpty
         // Keep leading while the successors lag. A leader that gave up its priority too early could
         // not run the service after another election.
-        if hasSuccessor, !node.mustHandOver, node.upToDateSuccessor(at: now) == nil {
+        if hasSuccessor, !node.mustHandOver,
+            node.rankSuccessors(at: now).choose(for: .departure) == nil
+        {
             let reason = ChangeBlocker(
                 "peer \(node.id) leaves, but the peers that stay lag behind its log")
             return MembershipChangeStep(blocker: reason, keepsLeading: true, now: now)
@@ -308,6 +310,6 @@ extension MembershipPlanner {
     }
 
     private func isResponsive(_ peer: NodeID) -> Bool {
-        peer == node.id || node.isFollowerResponsive(peer, at: now)
+        peer == node.id || node.isFollowerLive(peer, at: now)
     }
 }

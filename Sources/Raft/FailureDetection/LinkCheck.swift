@@ -142,8 +142,3 @@ extension RaftNode {
         step.send(.probe(probe), to: peer)
     }
 }
-
-extension Progress {
-    /// Whether the follower has passed a link check, or runs an earlier release that has none.
-    var hasTrustedLinks: Bool { links == .good || links == nil }
-}

@@ -43,7 +43,7 @@ extension RaftNode {
             for peer in others { sendProbe(peer, &step) }
         } else if canRelease {
             role.leader?.isOutOfTouch = true
-        } else if formQuorum(live) {
+        } else if membership.isQuorum(where: live.map(\.peer).contains) {
             role.leader?.failureDetector = .suspecting(.silent)
         }
     }

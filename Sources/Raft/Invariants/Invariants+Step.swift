@@ -25,7 +25,7 @@ extension Invariants {
             "voting rights never grow")
         if !isSameTerm { checkTerm(from: old, to: new, by: event) }
         checkRole(from: old, to: new, by: event, isSameTerm)
-        checkTimer(from: old, to: new, by: event, isSameTerm)
+        checkTimer(from: old, to: new, by: event, isSameTerm, at: now)
         checkDeadlines(of: new, at: now)
         checkRelease(from: old, to: new, by: event, at: now)
     }
@@ -77,7 +77,7 @@ extension Invariants {
     /// "If election timeout elapses without receiving AppendEntries RPC from current leader or
     /// granting vote to candidate: convert to candidate" (Figure 2, Followers).
     private mutating func checkTimer(
-        from old: RaftNode, to new: RaftNode, by event: Event, _ isSameTerm: Bool
+        from old: RaftNode, to new: RaftNode, by event: Event, _ isSameTerm: Bool, at now: Instant
     ) {
         guard case .follower(let before) = old.role, case .follower(let after) = new.role,
             after.timer.deadline > before.timer.deadline
@@ -86,7 +86,7 @@ extension Invariants {
         var hasCampaigned = !isSameTerm && new.durable.vote == new.id
         // A peer that is asked for a pre-vote by a less fit peer starts its own pre-vote instead.
         if case .received(.requestVote(let request), _, _) = event, request.isPreVote,
-            new.advertisedFitness.rank < request.fitness.rank
+            new.rankSuccessors(at: now).advertisedFitness.rank < request.fitness.rank
         {
             hasCampaigned = hasCampaigned || after.preVote != nil
         }

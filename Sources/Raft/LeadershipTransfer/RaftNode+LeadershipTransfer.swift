@@ -15,7 +15,8 @@ extension RaftNode {
         if let refusal = transferRefusal(to: target, at: step.now) {
             return step.observe(.transferRefused(refusal))
         }
-        guard let leader = role.leader, let successor = successor(of: leader, target, step.now)
+        guard let leader = role.leader,
+            let successor = target ?? rankSuccessors(at: step.now).choose(for: .cannotStay)
         else { return }
         var request = TimeoutNow(term: durable.term, leader: id, lease: nil)
         request.isLeaderDeaf = leader.isDeaf
@@ -33,108 +34,7 @@ extension RaftNode {
     public func transferRefusal(to target: NodeID?, at now: Instant) -> TransferRefusal? {
         guard let leader = role.leader else { return .notLeader(self.leader) }
         if let transfer = leader.transfer { return .underWay(to: transfer.target) }
-        guard successor(of: leader, target, now) == nil else { return nil }
-        let referenceTime = leader.livenessReferenceTime(at: now)
-        let responsive = leader.followers.filter { $0.isResponsive(at: referenceTime, timing) }
-        let live = responsive.map(\.peer)
-        let isHeard = target.map(live.contains) ?? !live.isEmpty
-        return isHeard ? .unwilling(target) : .noLiveFollower(target)
-    }
-
-    /// Returns the followers that could take over now, with the best one first.
-    ///
-    /// The result is empty if this peer is not the leader or is already handing over.
-    ///
-    /// A follower qualifies if it wants to lead and has answered one of the last three rounds of
-    /// heartbeats. Followers that have reported poor links come last. Otherwise, the followers are
-    /// sorted by these criteria, in order:
-    ///
-    /// 1. Followers whose disks keep up with the log come first. The others are sorted by how many
-    ///    entries they lack.
-    /// 2. Followers that have the whole log, apart from entries that are in flight, come first.
-    /// 3. Followers that have answered one of the last two rounds come first.
-    /// 4. The follower with the fitter service comes first.
-    /// 5. After a failure, the follower on which the service last worked comes first.
-    /// 6. The follower with the higher priority comes first.
-    public func successors(at now: Instant) -> [NodeID] {
-        guard let leader = role.leader, leader.transfer == nil else { return [] }
-        return successors(of: leader, now)
-    }
-
-    /// Returns the followers that should be asked to take over if this leader's process dies.
-    ///
-    /// These are normally the followers that could take over now. If there are none, the result is
-    /// the followers that could have taken over most recently. Such a follower may merely be
-    /// suspended, and then receives the request when it resumes.
-    package func successorsIfLeaderDies(at now: Instant) -> [NodeID] {
-        let current = successors(at: now)
-        guard current.isEmpty, let leader = role.leader else { return current }
-        let contactTimes = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(
-            \.lastAnsweredSendTime)
-        return contactTimes.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
-    }
-
-    /// Returns whether `target` can take over, and is fast enough to receive the whole log during a
-    /// leadership transfer.
-    ///
-    /// If `target` is `nil`, any such follower is enough.
-    ///
-    /// Under heavy load, every follower's disk may lag. A follower then also qualifies if it has
-    /// all committed entries and is still saving new ones.
-    package func hasSuccessorThatKeepsUp(_ target: NodeID?, at now: Instant) -> Bool {
-        guard let leader = role.leader else { return false }
-        let referenceTime = leader.livenessReferenceTime(at: now)
-        return successors(at: now).contains { peer in
-            guard target == nil || target == peer, let follower = leader[peer] else { return false }
-            let isSaving = follower.lagTracker?.lastGrowthTime.map {
-                referenceTime < $0 + timing.transferTimeout
-            }
-            let isCurrentAndSaving = isSaving == true && follower.match >= commitIndex
-            return follower.keepsUp(at: referenceTime, timing) || isCurrentAndSaving
-        }
-    }
-
-    private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let referenceTime = leader.livenessReferenceTime(at: now)
-        // A follower that did not answer one of the last two rounds may have died.
-        let recent = referenceTime - timing.twoRoundsWindow
-        var ranks: [(UInt64, Int, Int, Fitness.SuitabilityRank, Int, peer: NodeID)] = []
-        ranks.reserveCapacity(leader.followers.count)
-        for follower in leader.followers
-        where follower.isWilling && follower.isResponsive(at: referenceTime, timing) {
-            let priority = membership.priority(of: follower.peer)
-            guard priority > 0 else { continue }
-            let lastAnswered = follower.lastAnsweredSendTime ?? .zero
-            let keepsUp = follower.keepsUp(at: referenceTime, timing)
-            let missingEntries = keepsUp ? 0 : log.last.index.number - follower.match.number
-            let logRank = follower.isUpToDate(with: log) ? 0 : 1
-            let contactRank = lastAnswered >= recent ? 0 : 1
-            let priorityRank = follower.peer == host.recentRuns?.fallbackPeer ? Int.min : -priority
-            ranks.append(
-                (
-                    missingEntries, logRank, contactRank, follower.fitness.rank, priorityRank,
-                    follower.peer
-                ))
-        }
-        ranks.sort { $0 < $1 }
-        let peers = ranks.map { $0.peer }
-        guard leader.followers.contains(where: { $0.links == .poor }) else { return peers }
-        return peers.filter { leader[$0]?.links != .poor }
-            + peers.filter { leader[$0]?.links == .poor }
-    }
-
-    /// Returns the followers that are known to be alive.
-    ///
-    /// A follower counts as alive if it has answered a request that was sent within the last
-    /// minimum election timeout.
-    func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
-        leader.followers.filter { $0.isLive(at: now, timing) }
-    }
-
-    /// Returns `target` if that follower can take over, or the best successor if `target` is `nil`.
-    private func successor(of leader: Leader, _ target: NodeID?, _ now: Instant) -> NodeID? {
-        let candidates = successors(of: leader, now)
-        return target == nil ? candidates.first : candidates.first { $0 == target }
+        return rankSuccessors(at: now).refusal(ofTransferTo: target)
     }
 
     /// Sends `TimeoutNow` to the transfer's target once the target has the whole log.
@@ -174,8 +74,8 @@ extension RaftNode {
         else { return }
         let isChosenAndLagging =
             transfer.isTargetChosenByLeader && !target.keepsUp(at: step.now, timing)
-        guard isChosenAndLagging || !target.isResponsive(at: step.now, timing),
-            let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
+        guard isChosenAndLagging || target.contact(at: step.now, timing) == .silent,
+            let best = rankSuccessors(at: step.now).replacementTarget
         else { return }
         role.leader?.transfer?.target = best
         role.leader?.transfer?.firstRequestTime = step.now
@@ -200,8 +100,8 @@ extension RaftNode {
     /// them can win the next term, and the leader gave up its lease before it sent the first
     /// request.
     private mutating func switchToNextSuccessor(_ step: inout Step) {
-        guard let leader = role.leader, let transfer = leader.transfer else { return }
-        let candidates = successors(of: leader, step.now)
+        guard let transfer = role.leader?.transfer else { return }
+        let candidates = rankSuccessors(at: step.now).order
         let untried = candidates.first { !transfer.hasTried($0) }
         guard let next = untried ?? candidates.first(where: { $0 != transfer.target }) else {
             return
@@ -215,9 +115,9 @@ extension RaftNode {
     /// If every successor has already been tried, the leader waits instead. It would otherwise send
     /// requests as fast as the followers refuse them.
     mutating func handleRefusedTransfer(by peer: NodeID, _ step: inout Step) {
-        guard let leader = role.leader, let transfer = leader.transfer, transfer.target == peer,
+        guard let transfer = role.leader?.transfer, transfer.target == peer,
             step.now < transfer.giveUpTime,
-            successors(of: leader, step.now).contains(where: { !transfer.hasTried($0) })
+            rankSuccessors(at: step.now).order.contains(where: { !transfer.hasTried($0) })
         else { return }
         switchToNextSuccessor(&step)
         continueTransfer(&step)
@@ -271,25 +171,6 @@ extension RaftNode {
         shortenLeaseWait(request, &step)
         let reply = TimeoutNow.Reply(term: durable.term)
         step.sendReply(.timeoutNowReply(reply), to: peer)
-    }
-}
-
-extension Progress {
-    /// Returns whether the follower is live and has answered one of the last three rounds of
-    /// heartbeats.
-    ///
-    /// Being live is not enough, because with a long election timeout a dead follower still counts
-    /// as live for seconds. The leader must not stop the service in order to hand over to a dead
-    /// follower.
-    func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
-        let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
-        let lastAnswered = lastAnsweredSendTime ?? .zero
-        return isLive(at: now, timing) && now < lastAnswered + window
-    }
-
-    /// Returns whether the follower has the whole log, apart from entries that are in flight.
-    func isUpToDate(with log: Log) -> Bool {
-        if case .replicate = mode { true } else { match == log.last.index }
     }
 }
 

@@ -21,7 +21,9 @@ extension RaftNode {
     mutating func giveWayIfLeaseIsLost(isWorkInterrupted: Bool, _ step: inout Step) {
         guard let leader = role.leader, host.work != .running,
             isWorkInterrupted || leader.isOutOfTouch,
-            canReleaseLease, mayBeReplaced(leader, at: step.now)
+            canReleaseLease,
+            rankSuccessors(at: step.now).mayReplaceLeader(
+                thatCanVote: abstention == nil, hasService: hasService)
         else { return }
         giveWay(&step)
     }
@@ -41,54 +43,5 @@ extension RaftNode {
     func isSlowToRenewLease(_ leader: Leader, at now: Instant) -> Bool {
         leader.hasAlwaysBeenSlow
             || now > lastQuorumContact(of: leader, at: now) + timing.promptRenewalWindow
-    }
-
-    /// Returns whether the other peers may be able to run the service without this leader.
-    ///
-    /// A leader with bad links learns little, so it assumes so unless it has evidence to the
-    /// contrary. That evidence keeps the leadership from circling. If all links are slow, peer 1
-    /// may give way to peer 2. But peer 2 knows that its own election was slow, and that no peer
-    /// beat it. So it stays until a follower reports good links.
-    private func mayBeReplaced(_ leader: Leader, at now: Instant) -> Bool {
-        let voters = leader.followers.filter { $0.recentLinks(at: now, timing) != .poor }
-        let successors = voters.filter(mayRunService)
-        guard !successors.isEmpty, formQuorum(voters) else { return false }
-        let contact = lastQuorumContact(of: leader, at: now)
-        let possiblyUp = voters.filter { !$0.refusesConnections }
-        let heard = possiblyUp.filter { $0.isLive(at: contact, timing) }
-        // A leader that cannot vote could not help to elect anybody, if the others turn out to be
-        // too few.
-        guard abstention == nil || formQuorum(heard) else { return false }
-        if successors.contains(where: { $0.recentLinks(at: now, timing) == .good }) { return true }
-        // A silent follower may be cut off from this leader alone. Finding out costs an election,
-        // which is worthwhile only if a service is waiting for the lease. It is too risky if the
-        // followers that were heard are broken, because they might win, or be unable to vote.
-        let contenders = heard.filter { membership.priority(of: $0.peer) > 0 }
-        let countsOnSilentPeers =
-            hasService && (contenders.isEmpty || contenders.contains(where: mayRunService))
-        return !leader.hasAlwaysBeenSlow && formQuorum(countsOnSilentPeers ? possiblyUp : heard)
-    }
-
-    /// Returns whether these followers are a majority without the leader.
-    func formQuorum(_ followers: [Progress]) -> Bool {
-        membership.isQuorum(where: followers.map(\.peer).contains)
-    }
-
-    /// Returns whether a follower would lead, and is not known to be unable to run the service.
-    private func mayRunService(_ follower: Progress) -> Bool {
-        guard follower.isWilling, membership.priority(of: follower.peer) > 0 else { return false }
-        return switch follower.fitness.rank {
-        // A failure in term zero means that the program is missing. Such a follower is worth a try
-        // only if the service has failed on this leader too.
-        case .failed(.zero), .failing, .lastResort: host.fitness.failure != nil
-        case .healthy, .failed: true
-        }
-    }
-}
-
-extension Progress {
-    /// Returns the quality of the follower's links, or `nil` if its last report is out of date.
-    fileprivate func recentLinks(at now: Instant, _ timing: Timing) -> LinkRating? {
-        isLive(at: now - (roundTrip ?? .zero), timing) ? links : nil
     }
 }

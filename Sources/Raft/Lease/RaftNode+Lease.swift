@@ -19,6 +19,27 @@ extension RaftNode {
         return max(now, min(endReportedByLeader, candidate.leaseFreeFrom))
     }
 
+    /// Lets this peer claim its lease sooner, because the dead leader's service has exited.
+    ///
+    /// When a leader's process dies, a companion process (the guard) sends `TimeoutNow` to trigger
+    /// an election. A large service may still be exiting at that point. The guard then sends a
+    /// second `TimeoutNow` once the service is gone, and this method handles it.
+    ///
+    /// The request counts only in the term right after the dead leader's term. No other leader can
+    /// have come in between, so there is no other lease to wait for.
+    mutating func shortenLeaseWait(_ request: TimeoutNow, _ step: inout Step) {
+        guard request.isLeaderDead, request.term < durable.term, request.term.next == durable.term
+        else { return }
+        let wait = timing.leaseWait(after: request.lease)
+        if let first = role.candidate?.transfer, first.leader == request.leader,
+            wait < timing.leaseWait(after: first.lease)
+        {
+            role.candidate?.transfer = request
+        }
+        guard let leader = role.leader else { return }
+        role.leader?.leaseFreeFrom = min(leader.leaseFreeFrom, step.now + wait)
+    }
+
     /// The time from which this leader may claim a lease, because all earlier leases will have
     /// expired.
     ///

@@ -235,14 +235,14 @@ extension RaftNode {
 extension RaftNode {
     /// Returns whether this peer is the leader and `peer` has replied to it within the minimum
     /// election timeout.
-    package func isFollowerResponsive(_ peer: NodeID, at now: Instant) -> Bool {
+    package func isFollowerLive(_ peer: NodeID, at now: Instant) -> Bool {
         role.leader?[peer]?.isLive(at: now, timing) ?? false
     }
 
-    /// Returns whether a follower is responsive, and either has every committed entry or lacks only
+    /// Returns whether a follower is live, and either has every committed entry or lacks only
     /// entries that are in flight.
     package func hasCaughtUp(_ peer: NodeID, at now: Instant) -> Bool {
-        guard let follower = role.leader?[peer], isFollowerResponsive(peer, at: now) else {
+        guard let follower = role.leader?[peer], isFollowerLive(peer, at: now) else {
             return false
         }
         if follower.match >= commitIndex { return true }

@@ -56,9 +56,8 @@ extension RaftNode {
         // Other peers that have restarted are probing at the same time, so the election slots are
         // spaced by an additional round trip.
         let roundTrip = follower.roundTrip ?? .zero
-        let slot =
-            electionSlot(after: nil, &step) + roundTrip
-            * membership.electionRank(of: id, after: nil)
+        let rank = rankSuccessors(at: step.now).electionRank(of: id, after: nil)
+        let slot = electionSlot(after: nil, &step) + roundTrip * rank
         role.follower?.postRestartProbing = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
         role.follower?.timer.scheduleSlot(at: slot)

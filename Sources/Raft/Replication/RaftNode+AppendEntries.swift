@@ -179,6 +179,17 @@ extension RaftNode {
         commitIndex = index
     }
 
+    /// Returns whether this follower has every entry that was committed when its leader sent
+    /// `request`.
+    ///
+    /// A new leader may not know yet which entries are committed. Its commit index therefore counts
+    /// only after it has committed an entry from its own term, or if its log is empty.
+    package func hasAllCommittedEntries(asOf request: AppendEntries) -> Bool {
+        guard request.term == durable.term, request.leader == leader, commitIndex >= request.commit
+        else { return false }
+        return request.last == .zero || log.term(at: commitIndex) == durable.term
+    }
+
     /// Returns whether the request would overwrite a committed entry, which a correct leader never
     /// asks for.
     private func contradictsCommittedEntries(_ request: AppendEntries) -> Bool {

@@ -178,6 +178,12 @@ extension RaftNode {
         return isTooLong ? .tooLong(limit: limits.commandBytes) : nil
     }
 
+    /// Whether this peer is the leader and knows which entries from earlier terms are committed
+    /// (§8).
+    package var leadsWithAllCommitted: Bool {
+        isLeader && (log.last == .zero || log.term(at: commitIndex) == durable.term)
+    }
+
     /// Whether this leader should append an empty entry, in order to learn which earlier entries
     /// are committed (§8).
     ///
@@ -201,6 +207,14 @@ extension RaftNode {
     ///
     /// The result is `nil` if this peer is not the leader, or if the follower has not replied yet.
     public func roundTrip(to follower: NodeID) -> Duration? { role.leader?[follower]?.roundTrip }
+
+    /// Returns the followers that are known to be alive.
+    ///
+    /// A follower counts as alive if it has answered a request that was sent within the last
+    /// minimum election timeout.
+    func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
+        leader.followers.filter { $0.isLive(at: now, timing) }
+    }
 
     /// Returns when the leader was last in contact with a majority of the members.
     ///

@@ -118,30 +118,11 @@ public struct Membership: Hashable, Sendable {
         members.firstIndex(of: member).map { priorities[$0] } ?? 0
     }
 
-    /// Returns how many members get to start an election before `member` does, once `leader` has
-    /// failed.
-    ///
-    /// Members with a higher priority go first. Members with equal priority go in the order of
-    /// their ids, starting after the leader and wrapping around. For example, if peer 2 of three
-    /// equal peers fails, peer 3 has rank 0 and peer 1 has rank 1. The failed leader goes last, as
-    /// does a peer that is not a member.
-    func electionRank(of member: NodeID, after leader: NodeID?) -> Int {
-        guard contains(member) else { return members.count }
-        guard member != leader else { return members.count - 1 }
-        let own = priority(of: member)
-        let distance = memberCount(between: leader, and: member)
-        return zip(members, priorities).count { other, priority in
-            guard other != leader else { return false }
-            guard priority == own else { return priority > own }
-            return self.memberCount(between: leader, and: other) < distance
-        }
-    }
-
     /// Returns how many members lie between `other` and `member` in the order of their ids,
     /// wrapping around at the end.
     ///
     /// If `other` is `nil`, the count starts at the first member.
-    private func memberCount(between other: NodeID?, and member: NodeID) -> Int {
+    func memberCount(between other: NodeID?, and member: NodeID) -> Int {
         guard let end = members.firstIndex(of: member) else { return members.count }
         guard let other, let start = members.firstIndex(of: other) else { return end }
         return (end - start - 1 + members.count) % members.count

@@ -24,4 +24,16 @@ extension ControlRefusal {
             case .notLeader, .underWay: nil
             }
     }
+
+    /// `target` is the follower that the client has named, if any.
+    init(_ blocker: Successors.Blocker, target: NodeID?) {
+        let who = target.map { "peer \($0)" } ?? "every willing follower"
+        reason =
+            switch blocker {
+            case .laggingLog: "\(who) lags behind the log; its disk may be full or slow"
+            case .stuckRun(let peer): "the last run on peer \(peer) has not ended"
+            case .failingCheck(let peer): "the check fails on peer \(peer)"
+            }
+        code = nil
+    }
 }

@@ -191,7 +191,8 @@ extension RaftServer {
             // The last writes of the work may leave every follower lagging behind. If that
             // cancelled the hand-over, the work would restart, the followers would catch up, and
             // the work would be stopped again, over and over.
-            let fallback = node.mustHandOver ? node.successors(at: step.now).first : nil
+            let fallback =
+                node.mustHandOver ? node.rankSuccessors(at: step.now).choose(for: .cannotStay) : nil
             let successor = findPreferredSuccessor(at: step.now)?.successor ?? fallback
             if let successor { stepNode(.transferRequested(to: successor), &step) }
         case .resigning: completeResignation(&step)
@@ -221,11 +222,8 @@ extension RaftServer {
     }
 
     /// Hands over to the fittest follower after this peer's work has failed.
-    ///
-    /// This peer ranks below the healthy peers, and below those whose work failed in an earlier
-    /// term. The peers therefore take turns if the work fails everywhere.
     private mutating func completeResignation(_ step: inout ServerStep) {
-        let successor = node.fittestSuccessor(at: step.now) { $1.rank < fitness.rank }
+        let successor = node.rankSuccessors(at: step.now).choose(for: .failedRun)
         // A follower that has not replied yet may be fitter, so decide in a later step.
         if successor == nil, node.awaitsFirstFollowerReplies(at: step.now) { return }
         lifecycle = .running

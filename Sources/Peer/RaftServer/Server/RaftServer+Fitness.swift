@@ -64,46 +64,33 @@ extension RaftServer {
     mutating func planHandOverToFitterPeer(_ step: inout ServerStep) {
         guard step.now >= nextFitnessHandOver, let (successor, line) = findFitterPeer(at: step.now)
         else { return }
-        nextFitnessHandOver = step.now + RaftNode.minFitnessHandOverInterval
+        nextFitnessHandOver = step.now + Successors.minFitnessHandOverInterval
         step.log(line)
         lifecycle = .transferring(to: successor)
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
-        func findSuccessor(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
-            node.fittestSuccessor(at: now) { $1.rank < fitness.rank && isSuitable($1) }
-                .map { ($0, .handingOverAfterFailure(to: $0, because: why)) }
+        guard node.isLeader else { return nil }
+        func successor(for occasion: Successors.Occasion) -> NodeID? {
+            node.rankSuccessors(at: now).choose(for: occasion)
+        }
+        func afterFailure(_ occasion: Successors.Occasion, _ why: String) -> (NodeID, LogLine)? {
+            successor(for: occasion).map { ($0, .handingOverAfterFailure(to: $0, because: why)) }
         }
         switch fitness.reason {
-        case .check:
-            // A peer whose service is cold runs its health check only while it leads. So it gets
-            // another try each time its backoff has ended.
-            return findSuccessor("the check fails") { follower in
-                // The default fitness is cold, has no failure, and does not forbid preemption.
-                let isColdWithoutFailure = follower == Fitness()
-                return follower.readiness == .ready || isColdWithoutFailure
-            }
-        case .stuck: return findSuccessor("the last run does not end") { _ in true }
+        case .check: return afterFailure(.failingCheck, "the check fails")
+        case .stuck: return afterFailure(.failedRun, "the last run does not end")
         case .start where workState == .ended && fitness.failure?.term == node.durable.term:
-            // A follower on which the start has failed too may have been repaired, so it gets
-            // another turn after a while. One that still sees its program missing is `warming`.
-            let isTurnOver = node.hasLed(for: WorkFailureTracker.backoffRange.upperBound, at: now)
-            return findSuccessor("the service cannot start") { follower in
-                let mayBeRepaired = isTurnOver && follower.readiness != .warming
-                return follower.reason != .start || mayBeRepaired
-            }
+            let turn = WorkFailureTracker.backoffRange.upperBound
+            return afterFailure(.failedStart(turn: turn), "the service cannot start")
         case .noService:
-            return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
+            return successor(for: .noService(peersWithService: peersWithCommand))
                 .map { ($0, .handingOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
-            guard workState == .ended else { return nil }
-            return node.successorWithReadyService(at: now, orCold: isStateMachineDetached).map {
-                (
-                    $0,
-                    .handingOverBecauseNotReady(
-                        to: $0, waitingFor: isStateMachineDetached ? "state machine" : "standby")
-                )
-            }
+            guard workState == .ended, fitness.readiness == .warming else { return nil }
+            let awaited = isStateMachineDetached ? "state machine" : "standby"
+            return successor(for: .warmingUp(acceptsCold: isStateMachineDetached))
+                .map { ($0, .handingOverBecauseNotReady(to: $0, waitingFor: awaited)) }
         }
     }
 

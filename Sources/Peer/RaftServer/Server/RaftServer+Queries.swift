@@ -197,33 +197,14 @@ extension RaftServer {
         switch node.transferRefusal(to: target, at: step.now) {
         case nil:
             // Do not stop the service unless a successor can be expected to take over.
-            guard node.hasSuccessorThatKeepsUp(target, at: step.now) else {
-                let who = target.map { "peer \($0)" } ?? "every willing follower"
-                return .because("\(who) lags behind the log; its disk may be full or slow")
-            }
-            if let refusal = reasonSuccessorIsUnfit(target, at: step.now) {
-                return .because(refusal)
+            if let blocker = node.rankSuccessors(at: step.now).blocker(ofTransferTo: target) {
+                return ControlRefusal(blocker, target: target)
             }
             lifecycle = .transferring(to: target)
         case .underWay: break
         case let refusal?: return ControlRefusal(refusal)
         }
         return nil
-    }
-
-    /// Returns why the successor is unfit to take over, or `nil` if the transfer may go ahead.
-    ///
-    /// A successor whose previous run of the service has not ended is always refused, because it
-    /// could not start another run.
-    ///
-    /// A successor whose health check fails is normally refused too. It is accepted only if the
-    /// client has named it as `target`, and the health check also fails on this leader.
-    private func reasonSuccessorIsUnfit(_ target: NodeID?, at now: Instant) -> String? {
-        guard let successor = target ?? node.successors(at: now).first else { return nil }
-        let reason = node.fitness(of: successor).reason
-        if reason == .stuck { return "the last run on peer \(successor) has not ended" }
-        guard reason == .check, target == nil || fitness.reason != .check else { return nil }
-        return "the check fails on peer \(successor)"
     }
 
     /// Handles `raftctl drain` or `raftctl undrain`, and returns the reason if the request is

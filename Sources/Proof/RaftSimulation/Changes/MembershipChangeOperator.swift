@@ -261,7 +261,7 @@ struct MembershipChangeOperator: Sendable {
         let now = cluster.localTime(of: leader)
         let hearsAll =
             node.vacancies.isEmpty
-            && node.others.allSatisfy { node.isFollowerResponsive($0, at: now) }
+            && node.others.allSatisfy { node.isFollowerLive($0, at: now) }
         runCluster(forMilliseconds: 0...400)
         guard hasNoViolations, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before
         else {

@@ -1,5 +1,6 @@
 // The paper relies on random timeouts alone to decide who starts an election, and when. The rules
-// in this file elect a leader sooner and split fewer votes. Safety does not depend on them.
+// in this file elect a leader sooner and split fewer votes. `Successors` decides who goes first.
+// Safety depends on none of this.
 extension RaftNode {
     /// Returns the time at which this peer should start a pre-vote to replace `leader`.
     ///
@@ -8,15 +9,30 @@ extension RaftNode {
     /// of three equal peers dies, peer 2 starts about 2 ms after it notices the failure, and peer 3
     /// about 12 ms after it does.
     func electionSlot(after leader: NodeID?, _ step: inout Step) -> Instant {
-        let rank = membership.electionRank(of: id, after: leader)
-        return step.now + Timing.electionSlotInterval * rank
-            + step.randomDuration(from: Timing.electionSlotJitter) + electionSlotDelay
+        let delay = rankSuccessors(at: step.now).slotDelay(after: leader)
+        return step.now + delay + step.randomDuration(from: Timing.electionSlotJitter)
     }
 
     /// Schedules a pre-vote in this follower's slot, without waiting for the election timeout.
     mutating func scheduleEarlyElection(after leader: NodeID?, _ step: inout Step) {
         let slot = electionSlot(after: leader, &step)
         role.follower?.timer.scheduleSlot(at: slot)
+    }
+
+    /// Returns whether this peer should start its own pre-vote instead of answering `request`.
+    ///
+    /// It should if it would run the service better than the candidate. This happens only once,
+    /// because the peer uses up its turn to campaign (its election slot). The candidate's next
+    /// request therefore gets a reply.
+    func shouldCampaign(insteadOfAnswering request: RequestVote, at now: Instant) -> Bool {
+        guard let follower = role.follower, rankSuccessors(at: now).isFitter(than: request) else {
+            return false
+        }
+        // Without probing, a follower usually has no slot and only waits for its election timeout.
+        let isWaitingForTimeout = !timing.isProbing && follower.preVote == nil
+        let hasSlot = follower.timer.hasSlot || isWaitingForTimeout
+        return hasSlot && !follower.timer.hasYielded && request.lastLog == log.last
+            && isWillingToLead(at: now)
     }
 
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
@@ -34,14 +50,9 @@ extension RaftNode {
         let delay = (follower.roundTrip ?? .zero) * 2 + Timing.electionSlotInterval * 2
         let until = step.now + min(delay, timing.electionTimeout.upperBound)
         guard follower.preVote != nil || follower.timer.expiry < until else { return }
-        let lost = lostLeader(of: follower)
-        let hasEarlierSlot =
-            membership.electionRank(of: id, after: lost)
-            < membership.electionRank(of: request.candidate, after: lost)
-        let ownRank = advertisedFitness.rank
-        let otherRank = request.fitness.rank
-        let isPreferred = ownRank == otherRank ? hasEarlierSlot : ownRank < otherRank
-        let staysFirst = request.lastLog == log.last && isPreferred
+        let staysFirst =
+            request.lastLog == log.last
+            && rankSuccessors(at: step.now).goesBefore(request, after: lostLeader(of: follower))
         guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yield(until: until)
         role.follower?.preVote = nil

@@ -41,7 +41,7 @@ extension RaftNode {
             after: step.now, maxBackoff: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
-        request.fitness = advertisedFitness
+        request.fitness = rankSuccessors(at: step.now).advertisedFitness
         for peer in others where grantsMayChange || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }

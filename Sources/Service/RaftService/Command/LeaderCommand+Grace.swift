@@ -33,15 +33,14 @@ extension LeaderCommand {
 extension RaftNode {
     /// Whether this peer is the leader, and the service has failed on one of its followers.
     ///
-    /// Failures on a witness (a peer with priority 0) are ignored. So are failures in term zero,
-    /// which mean that the program or unit is missing and was never started.
+    /// Failures on a witness (a peer with priority 0) are ignored. So is a missing program or unit,
+    /// which was never started.
     fileprivate var hasFailingFollower: Bool {
         guard isLeader else { return false }
         return others.contains { peer in
             switch fitness(of: peer).rank {
-            case .failed(.zero): false
             case .failed, .failing: membership.priority(of: peer) > 0
-            case .healthy, .lastResort: false
+            case .healthy, .programMissing, .lastResort: false
             }
         }
     }

@@ -60,6 +60,8 @@ package struct Fitness: Hashable, Sendable {
     package enum SuitabilityRank: Hashable, Sendable, Comparable {
         /// The service has no known failure on this peer.
         case healthy(ServiceReadiness)
+        /// The service has never been started, because its program or unit is missing.
+        case programMissing
         /// The service failed in the given term, and only running it again can show whether it
         /// works now.
         case failed(Term)
@@ -98,7 +100,8 @@ package struct Fitness: Hashable, Sendable {
     package var rank: SuitabilityRank {
         guard let failure else { return .healthy(readiness) }
         return switch failure.reason {
-        case .run, .start: .failed(failure.term)
+        // Nothing runs in term zero, so datagrams use that term for a missing program.
+        case .run, .start: failure.term == .zero ? .programMissing : .failed(failure.term)
         case .check: .failing(failure.term)
         case .stuck, .noService, .network, .drained: .lastResort
         }
