@@ -75,7 +75,7 @@ extension RaftNode {
     var hasPoorLinks: Bool { linkCheck?.quality == .poor }
 
     /// What this peer tells its leader about its links, or `nil` if it has to pass for a peer of an
-    /// earlier release (see `LeaderWorkStatus.unreported`).
+    /// earlier version (see `LeaderWorkStatus.unreported`).
     var reportedLinks: LinkRating? { host.reportsWork ? linkCheck?.quality ?? .unknown : nil }
 
     /// Starts a link check, or prolongs the one that is running.

@@ -18,7 +18,7 @@ package enum Reconfiguration: Hashable, Sendable {
 
     /// Reports the id of the disk that a peer is now using.
     ///
-    /// The disk is `nil` if the peer runs an earlier release, which has no disk id.
+    /// The disk is `nil` if the peer runs an earlier version, which has no disk id.
     case diskObserved(NodeID, disk: UInt64?)
 
     /// Reports the peers and priorities that the cluster file now lists.

@@ -40,7 +40,7 @@ extension RaftNode {
         }
         guard !awaitsRecordSave else { return false }
         guard let header else {
-            // The sender runs an earlier release. Reply to its probes, so that it does not
+            // The sender runs an earlier version. Reply to its probes, so that it does not
             // bootstrap a second cluster.
             if case .probe = message { return message.term <= durable.term }
             return false

@@ -86,7 +86,7 @@ public struct AppendEntries: Hashable, Sendable {
         /// How well the service would work on the follower if the follower were the leader.
         package var fitness = Fitness()
 
-        /// How well the follower reaches a majority, or `nil` if it runs an earlier release.
+        /// How well the follower reaches a majority, or `nil` if it runs an earlier version.
         package var links: LinkRating?
 
         /// The index up to which the log on the follower's disk matches the leader's log.

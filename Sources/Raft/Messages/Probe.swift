@@ -80,7 +80,7 @@ public struct Probe: Hashable, Sendable {
         ///
         /// The field is filled in only when the probing peer needs it, either to repair a damaged
         /// log or to recover from a lost majority. It is `nil` otherwise, and always in replies
-        /// from earlier releases.
+        /// from earlier versions.
         public var hasWholeLog: Bool?
 
         /// Whether the replying peer objects to recovering the cluster from a lost majority.

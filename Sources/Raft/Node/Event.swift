@@ -58,7 +58,7 @@ public enum Event: Hashable, Sendable {
     ///
     /// - It saves the changes in the order of their steps.
     /// - While it is saving a term or a vote, it holds back the ``Output/Promises`` of later steps.
-    ///   It releases them in order afterwards.
+    ///   It sends or applies them in order afterwards.
     case persisted(DurableChange)
 
     /// A client proposes a command for the log (§5.3).

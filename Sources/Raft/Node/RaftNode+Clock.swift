@@ -58,7 +58,7 @@ extension RaftNode {
         if let transfer = leader.transfer, step.now >= transfer.deadline { continueTransfer(&step) }
         guard isLeader else { return }
         // Rewind to the unanswered entries before sending heartbeats. Otherwise, a heartbeat and a
-        // longer request would share a sequence number, and the reply of an earlier release to the
+        // longer request would share a sequence number, and the reply of an earlier version to the
         // heartbeat would count for both.
         let unanswered = leader.followers.filter { $0.resendAt.map { $0 <= step.now } ?? false }
         for follower in unanswered { role.leader?[follower.peer]?.rewindForResend() }

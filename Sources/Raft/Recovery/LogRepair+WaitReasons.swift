@@ -100,7 +100,7 @@ extension LogRepair {
         guard let reply else { return .silent }
         guard !reply.isEmpty else { return .empty }
         if let hasWholeLog = reply.hasWholeLog { return hasWholeLog ? nil : .incomplete }
-        // An earlier release does not say whether its log is whole, so compare its log with the
+        // An earlier version does not say whether its log is whole, so compare its log with the
         // leader's.
         guard hasLeader, let leaderLastEntry else { return .leaderless }
         return reply.lastLog >= leaderLastEntry ? nil : .incomplete

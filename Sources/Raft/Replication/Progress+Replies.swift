@@ -100,7 +100,7 @@ extension Progress {
         }
     }
 
-    /// Handles a successful reply from a follower that runs an earlier release, which does not
+    /// Handles a successful reply from a follower that runs an earlier version, which does not
     /// report its match index.
     ///
     /// The leader can infer the match index only from a reply to its most recent request.

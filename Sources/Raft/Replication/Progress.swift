@@ -52,7 +52,7 @@ struct Progress: Hashable, Sendable {
 
     /// How well the follower reaches a majority, according to its latest reply.
     ///
-    /// The value is `nil` before the first reply, and if the follower runs an earlier release.
+    /// The value is `nil` before the first reply, and if the follower runs an earlier version.
     var links: LinkRating?
 
     /// Whether the follower's machine has refused a datagram since the follower's latest reply.
@@ -97,7 +97,7 @@ struct Progress: Hashable, Sendable {
         /// diverge.
         ///
         /// The associated value is the request that awaits a reply, if any. A follower that runs an
-        /// earlier release never reports its match index, so it stays in this mode.
+        /// earlier version never reports its match index, so it stays in this mode.
         case probe(InFlightRequest?)
 
         /// The leader sends requests without waiting for replies.

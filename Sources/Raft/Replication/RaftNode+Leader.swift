@@ -67,7 +67,7 @@ extension RaftNode {
             let pieces = follower.nextSnapshotPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
             // A follower that already has the snapshot's last entry says so in its reply. A
-            // follower that runs an earlier release treats the message as a heartbeat.
+            // follower that runs an earlier version treats the message as a heartbeat.
             for piece in pieces { send(after: snapshot.last, [], piece) }
         } else {
             var isInBurst = false

@@ -130,7 +130,7 @@ extension RaftNode {
     /// Tells the leader up to which entry this follower's disk matches the leader's log.
     ///
     /// The reply reports success only if the entry at `last` has been saved. A leader that runs an
-    /// earlier release takes success to mean that everything it sent is on disk.
+    /// earlier version takes success to mean that everything it sent is on disk.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
         let saved = min(persistedIndex, max(last, role.follower?.following?.matchIndex ?? last))
         let match = host.lastIndexToAcknowledge(saved: saved)

@@ -23,7 +23,7 @@ struct SnapshotTransfer: Hashable, Sendable {
     /// continue.
     ///
     /// Until a reply says so, the leader sends one piece at a time. A follower that runs an earlier
-    /// release never sends such a reply.
+    /// version never sends such a reply.
     private var isProbing = true
 
     private struct InFlightPiece: Hashable, Sendable {
