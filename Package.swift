@@ -325,5 +325,7 @@ let optimized: [String] =
     }
 
 for target in package.targets where optimized.contains(target.name) {
-    target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
+    // Optimization would remove the assertions, which the long tests are most likely to trip.
+    let flags = target.name == "Raft" ? ["-O", "-assert-config", "Debug"] : ["-O"]
+    target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .debug)))
 }
