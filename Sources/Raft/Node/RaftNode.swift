@@ -22,9 +22,14 @@
 /// 1. `State` has Figure 2's "State" box. Start with ``DurableState``, ``Log`` and ``Role``.
 /// 2. `Elections` has the paper's election, in `RequestVote.swift` and `RulesForServers.swift`.
 /// 3. `Replication` has the AppendEntries receiver, the rules for leaders, and snapshots.
-/// 4. `Elections/Extensions`, `FailureDetection`, `Lease` and `LeadershipTransfer` add pre-vote,
-///    fast failover, the leader's lease and planned hand-overs.
-/// 5. `Members` and `Recovery` handle membership changes, and disks that were lost or damaged.
+/// 4. `Elections/Extensions` and `FailureDetection` add pre-vote and fast failover.
+/// 5. `Lease` adds the leader's lease. Start with `LeasePromise.swift`.
+/// 6. `Successors` decides who leads next, and `LeadershipTransfer` carries out a hand-over. Start
+///    with `Successors.swift`.
+/// 7. `Members` and `Recovery` handle membership changes, and disks that were lost or damaged.
+///
+/// Three parts of the state change only through their own methods: `ElectionTimer`, `LeasePromise`
+/// and `HostStatus`.
 ///
 /// <doc:Algorithm> lists every deviation from the paper, and <doc:Safety> has the proofs.
 public struct RaftNode: Hashable, Sendable {
