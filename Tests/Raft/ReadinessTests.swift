@@ -85,6 +85,7 @@ struct ReadinessTests {
     func warmingLeader() {
         var leader = Scenario.leading()
         answer(&leader, [.cold, .ready])
+        #expect(readySuccessor(of: leader) == nil)
         leader.setReadiness(.warming)
         #expect(readySuccessor(of: leader) == 2)
         lead(&leader, rounds: 1, [.cold, .warming])

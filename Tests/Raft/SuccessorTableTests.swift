@@ -90,6 +90,8 @@ struct SuccessorTableTests {
     private static let lagging = Facts(id: 1, missingEntries: 3, keepsUp: false)
     private static let failing = Own(id: 0, fitness: failed())
     private static let unchecked = Own(id: 0, fitness: failed(.check))
+    private static let warmingUp = Own(id: 0, fitness: Fitness(.warming))
+    private static let ready = Facts(id: 1, fitness: Fitness(.ready))
     private static let start = Successors.Occasion.failedStart(turn: .seconds(9))
     private static let warming = Successors.Occasion.warmingUp(acceptsCold: false)
 
@@ -165,12 +167,13 @@ struct SuccessorTableTests {
             isChosen: true),
         Choice(.noService(peersWithService: [2]), "no service either", isChosen: false),
 
-        Choice(warming, "ready", Facts(id: 1, fitness: Fitness(.ready)), isChosen: true),
-        Choice(warming, "cold", isChosen: false),
-        Choice(.warmingUp(acceptsCold: true), "cold", isChosen: true),
+        Choice(warming, "ready", own: warmingUp, ready, isChosen: true),
+        Choice(warming, "cold", own: warmingUp, isChosen: false),
+        Choice(.warmingUp(acceptsCold: true), "cold", own: warmingUp, isChosen: true),
+        Choice(warming, "the leader is only cold", ready, isChosen: false),
         Choice(
-            warming, "has just taken over", own: Own(id: 0, hasTakenOver: true),
-            Facts(id: 1, fitness: Fitness(.ready)), isChosen: false),
+            warming, "has just taken over",
+            own: Own(id: 0, fitness: Fitness(.warming), hasTakenOver: true), ready, isChosen: false),
     ]
 
     @Test("each reason for a hand-over has its own requirements", arguments: choices)
@@ -191,6 +194,15 @@ struct SuccessorTableTests {
         let successors = successors(followers, of: Self.failing)
         #expect(successors.order == [1, 2])
         #expect(successors.choose(for: .failedRun) == 2)
+    }
+
+    @Test(
+        "a failed target is replaced in the usual order, and early only by one with the whole log")
+    func retargeting() {
+        let behind = successors([Facts(id: 1, missingEntries: 1), Facts(id: 2)])
+        #expect([[], [1], [1, 2]].map(behind.nextTarget) == [1, 2, nil])
+        #expect(behind.replacementTarget == nil)
+        #expect(successors([Self.lagging, Facts(id: 2)]).replacementTarget == 2)
     }
 
     @Test("a client's transfer is blocked by a lagging log, a stuck run and a failing check")

@@ -101,11 +101,9 @@ extension RaftNode {
     /// request.
     private mutating func switchToNextSuccessor(_ step: inout Step) {
         guard let transfer = role.leader?.transfer else { return }
-        let candidates = rankSuccessors(at: step.now).order
-        let untried = candidates.first { !transfer.hasTried($0) }
-        guard let next = untried ?? candidates.first(where: { $0 != transfer.target }) else {
-            return
-        }
+        let successors = rankSuccessors(at: step.now)
+        let untried = successors.nextTarget(after: transfer.triedTargets)
+        guard let next = untried ?? successors.nextTarget(after: [transfer.target]) else { return }
         role.leader?.transfer?.changeTarget(to: next, at: step.now)
         if untried != nil { step.observe(.transferStarted(to: next, durable.term)) }
     }
@@ -117,7 +115,7 @@ extension RaftNode {
     mutating func handleRefusedTransfer(by peer: NodeID, _ step: inout Step) {
         guard let transfer = role.leader?.transfer, transfer.target == peer,
             step.now < transfer.giveUpTime,
-            rankSuccessors(at: step.now).order.contains(where: { !transfer.hasTried($0) })
+            rankSuccessors(at: step.now).nextTarget(after: transfer.triedTargets) != nil
         else { return }
         switchToNextSuccessor(&step)
         continueTransfer(&step)
@@ -188,8 +186,8 @@ extension LeadershipTransfer {
     /// The time at which the leader must repeat `TimeoutNow` or give up on the transfer.
     var deadline: Instant { min(nextRequestTime, giveUpTime) }
 
-    /// Returns whether `peer` is the current target of this transfer or was an earlier one.
-    func hasTried(_ peer: NodeID) -> Bool { peer == target || earlierTargets.contains(peer) }
+    /// The current target of this transfer and all earlier ones.
+    var triedTargets: [NodeID] { earlierTargets + [target] }
 
     /// Makes `next` the target of the transfer, because the current target did not take over.
     mutating func changeTarget(to next: NodeID, at now: Instant) {

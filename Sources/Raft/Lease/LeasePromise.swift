@@ -1,9 +1,10 @@
 /// A peer's promise that no later leader will get a lease while an earlier one may still be in use.
 ///
 /// A follower makes this promise whenever it acknowledges its leader, whose lease relies on it. The
-/// promise lasts for the minimum election timeout. It does not keep the follower from voting. Instead,
-/// every vote reports the time that is left, and the winner waits that long before it claims a lease.
-/// A new term, a vote, or the suspicion that the leader has failed therefore does not end the promise.
+/// promise lasts for the minimum election timeout. It does not keep the follower from voting.
+/// Instead, every vote reports the time that is left, and the winner waits that long before it
+/// claims a lease. A new term, a vote, or the suspicion that the leader has failed therefore does
+/// not end the promise.
 ///
 /// Suppose that the timeout is 300 ms, and that peer 2 acknowledges peer 1 at 1 ms. At 201 ms, it
 /// votes for peer 3, and reports that 100 ms are left.
@@ -11,8 +12,12 @@
 /// The promise ends before its time in only three cases:
 ///
 /// 1. The leader hands over, and says how long its lease can still be in use (`acceptHandOver`).
-/// 2. The leader gives way, and says the same in a release (`acceptRelease`).
-/// 3. The cluster turns out to be new, so there was no leader to acknowledge (`forgetInNewCluster`).
+///    The successor learns that from a `TimeoutNow` that it obeys. The other peers learn it from
+///    the successor's vote request, if that request makes them enter its term.
+/// 2. The leader gives way, and says the same in a release (`acceptRelease`). A follower accepts
+///    only the release of its current term, which arrives in a probe or in the reply to one.
+/// 3. This peer bootstraps a new cluster, so it cannot have acknowledged a leader
+///    (`forgetInNewCluster`).
 ///
 /// The sections of this file follow those of "The lease" in <doc:Safety>, which has the proofs.
 struct LeasePromise: Hashable, Sendable {
@@ -64,11 +69,11 @@ struct LeasePromise: Hashable, Sendable {
     /// Drops the promise that was assumed at the start, because this peer bootstraps a new cluster.
     mutating func forgetInNewCluster() { lastAcknowledgementTime = nil }
 
-    /// Shortens the promise to `lease`, the time that is left according to a leader that hands over.
+    /// Shortens the promise to `lease`, the time that is left according to a leader that hands
+    /// over.
     ///
-    /// The successor learns that time from `TimeoutNow`, and passes it on in its vote requests. This
-    /// peer must still be in that leader's term, or only now be leaving it, so that it cannot have
-    /// acknowledged a later leader. If `lease` is `nil`, nothing changes.
+    /// This peer must still be in that leader's term, or only now be entering the successor's, so
+    /// that it cannot have acknowledged a later leader. If `lease` is `nil`, nothing changes.
     mutating func acceptHandOver(lease: Duration?, at now: Instant, _ timing: Timing) {
         shorten(to: lease, at: now, timing)
     }
@@ -90,8 +95,8 @@ struct LeasePromise: Hashable, Sendable {
         assert(releasedTerm.map { $0.term < term } ?? true, "a release is final for its term")
         releasedTerm = ReleasedTerm(term: term, release: release)
         shorten(to: release.lease, at: now, timing)
-        // If the disk was lost or rolled back, this peer may have acknowledged a later leader before
-        // it started.
+        // If the disk was lost or rolled back, this peer may have acknowledged a later leader
+        // before it started.
         lastAcknowledgementTime = lastAcknowledgementTime.map { max($0, startTime) }
     }
 
@@ -112,8 +117,8 @@ struct LeasePromise: Hashable, Sendable {
 extension LeasePromise {
     /// A promise that this peer made before it restarted, when its election timeout was longer.
     ///
-    /// A leader that is elected under the new timing would not wait long enough for that promise. So
-    /// the peer neither votes nor starts an election until the promise has expired.
+    /// A leader that is elected under the new timing would not wait long enough for that promise.
+    /// So the peer neither votes nor starts an election until the promise has expired.
     ///
     /// Suppose that peer 1 leads a cluster of three with a minimum election timeout of 3 s. At time
     /// 0 it sends a heartbeat that peer 2 acknowledges, so the lease of peer 1 lasts until 2.97 s.
@@ -219,8 +224,8 @@ extension LeasePromise {
     mutating func eraseTimes() {
         lastAcknowledgementTime = nil
         startTime = .zero
-        // A peer reads the lease of a release only when it accepts the release. Afterwards it merely
-        // repeats a message that is already in the explorer's network.
+        // A peer reads the lease of a release only when it accepts the release. Afterwards it
+        // merely repeats a message that is already in the explorer's network.
         releasedTerm = releasedTerm.map {
             let release = LeaseRelease(leader: $0.release.leader, lease: nil)
             return ReleasedTerm(term: $0.term, release: release)

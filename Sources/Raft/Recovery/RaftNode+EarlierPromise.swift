@@ -1,5 +1,5 @@
-// The probes and the election that go with a promise from before the restart. `LeasePromise` decides
-// when that promise ends.
+// The probes and the election that go with a promise from before the restart. `LeasePromise`
+// decides when that promise ends.
 extension RaftNode {
     /// Keeps a restarted node from voting until any lease that it acknowledged before the restart
     /// has expired.

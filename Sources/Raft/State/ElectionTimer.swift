@@ -37,7 +37,7 @@ struct ElectionTimer: Hashable, Sendable {
     ///
     /// The timer remembers that it has yielded, or two peers could yield to each other for ever.
     mutating func restartForPreVote(until deadline: Instant) {
-        assert(deadline > yieldedUntil ?? .zero, "a peer does not campaign while it yields")
+        assert(deadline >= yieldedUntil ?? .zero, "a peer does not campaign while it yields")
         self.deadline = deadline
         slot = nil
     }

@@ -60,7 +60,7 @@ package struct Fitness: Hashable, Sendable {
     package enum SuitabilityRank: Hashable, Sendable, Comparable {
         /// The service has no known failure on this peer.
         case healthy(ServiceReadiness)
-        /// The service has never been started, because its program or unit is missing.
+        /// The service's program or unit is missing, but no run or start is known to have failed.
         case programMissing
         /// The service failed in the given term, and only running it again can show whether it
         /// works now.

@@ -42,8 +42,8 @@ extension Successors {
 
         /// Whether the follower's latest reply said that it would accept the leadership.
         ///
-        /// It says no if it is drained, is in a cooldown, lacks its network or may not vote (see
-        /// `isWillingToLead`).
+        /// It says no if it may not vote. It also says no if it is drained, is in a cooldown or
+        /// lacks its network, unless it may be the only peer that can win (`isWillingToLead`).
         var isWilling = true
         var contact = Contact.prompt
         var fitness = Fitness()
@@ -65,8 +65,8 @@ extension Successors {
         /// transfer may take or has all committed entries.
         var isCatchingUp = false
 
-        /// Whether, for the last 30 s, the follower has answered, kept up, been willing to lead, and
-        /// reported neither poor links, a warming service nor a recent failure.
+        /// Whether, for the last 30 s, the follower has answered, kept up, been willing to lead,
+        /// and reported neither poor links, a warming service nor a recent failure.
         var isSteady = false
 
         // Only a leader that has lost its lease needs the remaining facts.

@@ -31,8 +31,6 @@ package struct Successors: Sendable {
     }
 
     /// The followers that may take over, with the best one first.
-    ///
-    /// If the target of a transfer does not take over, the leader tries the others in this order.
     var order: [NodeID] { ranked.map(\.id) }
 
     private var ranked: [FollowerFacts] { followers.filter(mayTakeOver).sorted(by: comesBefore) }
@@ -44,7 +42,7 @@ package struct Successors: Sendable {
         wouldLead(follower) && follower.contact != .silent
     }
 
-    /// A witness, which has priority 0, never takes over. Nor does a peer that is not a member.
+    /// A witness never takes over, and like a peer that is not a member, it has priority 0.
     private func wouldLead(_ follower: FollowerFacts) -> Bool {
         follower.isWilling && priority(of: follower) > 0
     }
@@ -55,7 +53,7 @@ package struct Successors: Sendable {
 
     // MARK: 2. Their order
 
-    /// Returns whether `one` is the better successor. The first difference decides.
+    /// Returns whether `one` is the better successor, by the first criterion in which they differ.
     private func comesBefore(_ one: FollowerFacts, _ other: FollowerFacts) -> Bool {
         // A follower that cannot reach a majority would lose the election, or soon its lease.
         if one.hasPoorLinks != other.hasPoorLinks { return other.hasPoorLinks }
@@ -84,6 +82,9 @@ package struct Successors: Sendable {
 
 extension Successors {
     /// The reason why a leader looks for a successor.
+    ///
+    /// `preferredSuccession` picks one of the first four. If that finds nobody, the host picks one
+    /// of the others by the state of its own service. After a failed run, the host asks at once.
     package enum Occasion: Hashable, Sendable {
         /// The leader cannot run the service, or has already stopped it in order to hand over.
         case cannotStay
@@ -122,7 +123,8 @@ extension Successors {
             return ranked.first { $0.hasWholeLog || $0.isCatchingUp }?.id
         case .caretaker:
             // Such a leader often follows a fault of the network, so it waits for a link check. A
-            // transfer to a follower that is cut off from the others would cost an election timeout.
+            // transfer to a follower that is cut off from the others would cost an election
+            // timeout.
             let hasWaited = own.timeAsLeader >= timing.electionTimeout.upperBound
             return (ranked.first(where: \.hasTrustedLinks) ?? (hasWaited ? ranked.first : nil))?.id
         case .preemption: return ranked.first(where: mayPreempt)?.id
@@ -146,7 +148,7 @@ extension Successors {
             // fails everywhere.
             let hasJustTakenOver =
                 own.hasTakenOver && own.timeAsLeader < Self.minFitnessHandOverInterval
-            guard !hasJustTakenOver else { return nil }
+            guard own.fitness.readiness == .warming, !hasJustTakenOver else { return nil }
             return fittest { $0.fitness.readiness <= (acceptsCold ? .cold : .ready) }
         }
     }
@@ -180,9 +182,17 @@ extension Successors {
             .min { $0.fitness.rank < $1.fitness.rank }?.id
     }
 
+}
+
+// A leader that is handing over has already given up its lease. So if the target fails, any
+// follower that may take over will do, whatever the occasion was.
+extension Successors {
     /// The follower that replaces a target which falls silent or behind before it is told to take
     /// over.
     var replacementTarget: NodeID? { ranked.first.flatMap { $0.hasWholeLog ? $0.id : nil } }
+
+    /// Returns the follower to ask next, because those in `tried` were asked and did not take over.
+    func nextTarget(after tried: [NodeID]) -> NodeID? { order.first { !tried.contains($0) } }
 }
 
 // MARK: - 4. A transfer on request
@@ -204,7 +214,8 @@ extension Successors {
         return isHeard ? .unwilling(target) : .noLiveFollower(target)
     }
 
-    /// Returns why a client's transfer to `target`, or to the best follower, is not expected to work.
+    /// Returns why a client's transfer to `target`, or to the best follower, is not expected to
+    /// work.
     ///
     /// A failing health check is accepted if the client has named the target, and the check fails
     /// on the leader too.
@@ -267,8 +278,9 @@ extension Successors {
 
 // MARK: - 6. An election
 
-// Without a leader, a peer knows only the others' priorities, and what a rival says in its pre-vote.
-// The fitter peer goes first only if the logs are equal, because the vote itself depends on the log.
+// Without a leader, a peer knows only the others' priorities, and what a rival says in its
+// pre-vote. The fitter peer goes first only if the logs are equal, because the vote itself depends
+// on the log.
 extension Successors {
     /// Returns how long this peer waits before it campaigns to replace `leader`.
     ///
@@ -302,7 +314,8 @@ extension Successors {
         }
     }
 
-    /// The fitness that this peer reports in its pre-vote requests, in which warming counts as cold.
+    /// The fitness that this peer reports in its pre-vote requests, in which warming counts as
+    /// cold.
     ///
     /// When two peers campaign at once, the less fit one withdraws. Peers that run an earlier
     /// version do not know this rule, so the vote can still be split. After a lost election, this
@@ -318,8 +331,8 @@ extension Successors {
     /// Returns whether this peer would run the service better than the sender of a pre-vote.
     func isFitter(than rival: RequestVote) -> Bool { advertisedFitness.rank < rival.fitness.rank }
 
-    /// Returns whether this peer goes before the sender of a pre-vote, when both campaign to replace
-    /// `leader`.
+    /// Returns whether this peer goes before the sender of a pre-vote, when both campaign to
+    /// replace `leader`.
     func goesBefore(_ rival: RequestVote, after leader: NodeID?) -> Bool {
         guard advertisedFitness.rank == rival.fitness.rank else { return isFitter(than: rival) }
         return electionRank(of: own.id, after: leader)

@@ -87,6 +87,7 @@ extension RaftServer {
             return successor(for: .noService(peersWithService: peersWithCommand))
                 .map { ($0, .handingOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
+            // Testing the readiness here saves a healthy leader from ranking its followers.
             guard workState == .ended, fitness.readiness == .warming else { return nil }
             let awaited = isStateMachineDetached ? "state machine" : "standby"
             return successor(for: .warmingUp(acceptsCold: isStateMachineDetached))

@@ -218,7 +218,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
                 step.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: step.now))
             }
             if let term = endedInterruption {
-                // This runs the timers too, but lets the leader give way before it sends heartbeats.
+                // This runs the timers too, but lets the leader give way before it sends
+                // heartbeats.
                 stepNode(afterInterruptionIn: term, &step)
             } else {
                 stepNode(.clockAdvanced, &step)

@@ -33,8 +33,8 @@ extension LeaderCommand {
 extension RaftNode {
     /// Whether this peer is the leader, and the service has failed on one of its followers.
     ///
-    /// Failures on a witness (a peer with priority 0) are ignored. So is a missing program or unit,
-    /// which was never started.
+    /// Failures on a witness (a peer with priority 0) are ignored. So is a program or unit
+    /// that is merely missing.
     fileprivate var hasFailingFollower: Bool {
         guard isLeader else { return false }
         return others.contains { peer in
