@@ -60,6 +60,8 @@ extension Guard {
         if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
         heldAddressSchedule?.isConfirmed = true
         heldAddressSchedule?.refusedSince = nil
+        heldAddressSchedule?.nextRenewal = max(
+            held.nextRenewal, now + GuardPlan.renewalRetryInterval)
         maintainAddress(at: now, &actions)
         if heldAddressSchedule != nil { actions.append(.report(.address(isHeld: true))) }
         guard !held.isConfirmed else { return }

@@ -107,7 +107,10 @@ extension Guard {
     /// Reports to `raftd` that a signal such as SIGSTOP has suspended a process of the command.
     ///
     /// If `process` is `nil`, the report says that the command is running again.
-    mutating func reportSuspendedProcess(_ process: UInt32?, _ actions: inout [GuardAction]) {
+    mutating func reportSuspendedProcess(
+        _ process: UInt32?, at now: Instant, _ actions: inout [GuardAction]
+    ) {
+        updateRun { $0.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval }
         guard case .running(let run, _) = phase, run.suspendedProcess != process else { return }
         updateRun { $0.suspendedProcess = process }
         actions.append(.report(.suspended(process: process)))

@@ -184,6 +184,9 @@ package struct Guard: Hashable, Sendable {
 
     /// Handles one input and everything that is due by `now`, and returns the actions to perform,
     /// in order.
+    ///
+    /// The result of an action comes back before any other input, so it must never make that action
+    /// due again, however long the action took. Otherwise the guard would read no other input.
     package mutating func handle(_ input: GuardInput, at now: Instant) -> [GuardAction] {
         var actions: [GuardAction] = []
         switch input {
@@ -211,7 +214,7 @@ package struct Guard: Hashable, Sendable {
         case .killRefused(let process, let errno):
             keepLeaseInUse()
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
-        case .suspensionChecked(let stopped): reportSuspendedProcess(stopped, &actions)
+        case .suspensionChecked(let stopped): reportSuspendedProcess(stopped, at: now, &actions)
         case .addressHeld(let isNew): handleAddressConfirmation(isNew: isNew, at: now, &actions)
         case .addressRefused(let reason): handleAddressRefusal(because: reason, at: now, &actions)
         case .addressNeedsRenewal: scheduleEarlyRenewal()

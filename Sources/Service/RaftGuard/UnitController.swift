@@ -115,7 +115,10 @@ package struct UnitController: Hashable, Sendable {
     /// How long systemd may take to accept a start.
     static let startTimeout = Duration.seconds(10)
 
-    /// The interval between repeated kills of the units' processes.
+    /// The time from the end of one kill of the units' processes to the next kill.
+    ///
+    /// A kill can take longer than this on a slow machine, or on one with many slices. If the time
+    /// counted from its beginning, the caller would kill for ever, and never read systemd's reply.
     static let killInterval = Duration.milliseconds(2)
     /// The delay before reconnecting to systemd.
     ///
@@ -270,7 +273,10 @@ extension UnitController {
     /// Handles an event, and returns the resulting change in the state of the units, if any.
     package mutating func handle(_ event: UnitEvent, at now: Instant) -> StateChange? {
         switch event {
-        case .changed: queueStatusRequest(at: now)
+        case .changed:
+            // The reply to this request schedules the next inspection.
+            nextInspection = nil
+            queueStatusRequest(at: now)
         case .disconnected where isIdle: break
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
@@ -285,6 +291,9 @@ extension UnitController {
                 CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
         case .killed(let isEmpty, let mayHaveLeftWork):
             self.mayHaveLeftWork = mayHaveLeftWork
+            if case .killing(let next, let areInactive) = phase {
+                phase = .killing(next: max(next, now + Self.killInterval), areInactive: areInactive)
+            }
             if !isEmpty, case .killing(_, areInactive: false) = phase { hasCutStopShort = true }
             guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
             phase = .idle
