@@ -78,6 +78,9 @@ struct ElectionTimerTests {
         NonResettingMessage(name: "a pre-vote of a stale term", message: .preVote(5, for: 2)),
         NonResettingMessage(name: "a higher term in a reply", message: .appended(false, 9)),
         NonResettingMessage(name: "a higher term in a probe", message: .probe(9)),
+        NonResettingMessage(
+            name: "a higher term, so late that any new timeout would end later",
+            message: .probe(9), after: .milliseconds(300)),
         NonResettingMessage(name: "a late grant", message: .voted(true, 5)),
         NonResettingMessage(name: "a probe", message: .probe(5)),
         NonResettingMessage(
