@@ -33,6 +33,9 @@ public struct Timing: Hashable, Sendable {
     /// The length of a time window that covers the leader's last two rounds of heartbeats.
     let twoRoundsWindow: Duration
 
+    /// Three heartbeat intervals, within which a follower has to answer to count as a successor.
+    let threeRoundsWindow: Duration
+
     /// How long a leader may assume that it is the only leader after sending heartbeats that a
     /// majority then acknowledges.
     ///
@@ -60,6 +63,7 @@ public struct Timing: Hashable, Sendable {
         // These values are stored because every step needs them, and dividing a duration is slow.
         heartbeatPeriod = heartbeatInterval + heartbeatInterval / 50
         twoRoundsWindow = heartbeatPeriod * 3 / 2
+        threeRoundsWindow = heartbeatInterval * 3
         leaseDuration = electionTimeout.lowerBound * 99 / 100
         leaseWait = electionTimeout.lowerBound * 101 / 100
     }

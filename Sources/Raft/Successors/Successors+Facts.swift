@@ -123,7 +123,7 @@ extension RaftNode {
     /// That follower may turn out to be the fittest successor.
     package func awaitsFirstFollowerReplies(at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
-        return now < leader.electionTime + timing.heartbeatInterval * 3
+        return now < leader.electionTime + timing.threeRoundsWindow
             && leader.followers.contains { $0.lastAnsweredSendTime == nil }
     }
 
@@ -182,7 +182,7 @@ extension Progress {
     /// This is stricter than `isLive`, for which a dead follower counts as alive for seconds if the
     /// election timeout is long.
     func contact(at now: Instant, _ timing: Timing) -> Successors.FollowerFacts.Contact {
-        let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
+        let window = timing.threeRoundsWindow + (roundTrip ?? .zero)
         guard let lastAnswered = lastAnsweredSendTime, isLive(at: now, timing),
             now < lastAnswered + window
         else { return .silent }

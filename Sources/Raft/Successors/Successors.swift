@@ -33,7 +33,13 @@ package struct Successors: Sendable {
     /// The followers that may take over, with the best one first.
     var order: [NodeID] { ranked.map(\.id) }
 
-    private var ranked: [FollowerFacts] { followers.filter(mayTakeOver).sorted(by: comesBefore) }
+    private var ranked: [FollowerFacts] {
+        // A leader needs this in every step for its last will, so the array is copied only once.
+        var ranked = followers
+        ranked.removeAll { !mayTakeOver($0) }
+        ranked.sort { comesBefore($0, $1) }
+        return ranked
+    }
 
     // MARK: 1. Who may take over
 
