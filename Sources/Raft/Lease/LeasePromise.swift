@@ -12,12 +12,16 @@
 /// The promise ends before its time in only three cases:
 ///
 /// 1. The leader hands over, and says how long its lease can still be in use (`acceptHandOver`).
-///    The successor learns that from a `TimeoutNow` that it obeys. The other peers learn it from
-///    the successor's vote request, if that request makes them enter its term.
+///    The successor learns that from a `TimeoutNow` that it obeys, which a dead leader's guard can
+///    send too. The other peers learn it from the successor's vote request, if that request makes
+///    them enter its term.
 /// 2. The leader gives way, and says the same in a release (`acceptRelease`). A follower accepts
 ///    only the release of its current term, which arrives in a probe or in the reply to one.
 /// 3. This peer bootstraps a new cluster, so it cannot have acknowledged a leader
 ///    (`forgetInNewCluster`).
+///
+/// After a restart with a shorter timeout, a separate `EarlierPromise` does keep the peer from
+/// voting. It ends early only if it was merely assumed.
 ///
 /// The sections of this file follow those of "The lease" in <doc:Safety>, which has the proofs.
 struct LeasePromise: Hashable, Sendable {
