@@ -46,7 +46,8 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     viewer.browser.run(f"""window.seen = [];
         new MutationObserver(() => seen.push([page.passage.textContent, page.rule.textContent, [{rows}]]))
             .observe(page.passage, {{ childList: true }})""")
-    viewer.click("Write")
+    # The cursor lags behind after each heartbeat, and the sentences must wait for it. Here it lags by seconds.
+    viewer.browser.run(f"player.moveTo(player.recording.begin); {viewer.button('Write')}.click()")
     viewer.screenshot("write-appended", after=0.9)
     viewer.screenshot("write-replicated", after=1.2)
     check(agreed_log(viewer) == ((1, term, True),) and viewer.play.raftctl("get", "x") == "1", "the write is real")

@@ -42,7 +42,7 @@ class PlaygroundPlayer extends Player {
     const remaining = scale.end - scale.drawn(this.cursor.time);
     const step = Math.max(passed * 2500, remaining * passed / 300);
     const present = prefersReducedMotion() ? scale.end : scale.end - Math.max(0, remaining - step);
-    const drawn = Math.min(present, this.playground.slowMotion.advance(passed, scale));
+    const drawn = Math.min(present, this.playground.slowMotion.advance(passed, scale, this.cursor.time));
     this.drawing.view = { from: drawn - LIVE_WIDTH * 0.93, to: drawn + LIVE_WIDTH * 0.07 };
     this.moveTo(scale.time(drawn));
     this.recording.horizon = this.cursor.time;

@@ -50,10 +50,13 @@ class SlowMotion {
     return [request, replies[majority - 2] ?? replies.at(-1), commit];
   }
 
-  /** Lets some milliseconds pass, and returns how far the cursor may now go on the axis. */
-  advance(passed, scale) {
-    this.progress += Math.min(passed, LONGEST_FRAME) / SLOW_STEP;
-    const step = this.write && this.steps[Math.floor(this.progress)];
+  get currentStep() { return this.write && this.steps[Math.floor(this.progress)]; }
+
+  /** Lets some milliseconds pass, and returns how far the cursor, which is at `time`, may now go on the axis. */
+  advance(passed, scale, time) {
+    // The cursor may still be crossing earlier arrows. A step begins only when the cursor has reached it.
+    if (time >= this.currentStep?.at) this.progress += Math.min(passed, LONGEST_FRAME) / SLOW_STEP;
+    const step = this.currentStep;
     if (!step) {
       this.stop();
       return Infinity;
@@ -67,9 +70,10 @@ class SlowMotion {
   facts(time) {
     const { recording, recording: { peers }, write } = this;
     if (!write) return undefined;
-    if (this.progress >= 2) return writeFacts(write, peers.length);
     const logs = recording.logsAt(time);
+    if (logs[peers.indexOf(write.receiver)].commit >= write.index) return writeFacts(write, peers.length);
     const holders = peers.filter((_, peer) => logs[peer].entries.some((entry) => entry.write === write.number));
-    return { ...write, kind: holders.length > 1 ? "writeReplicated" : "writeAppended", holders, size: peers.length };
+    const kind = ["writeSent", "writeAppended"][holders.length] ?? "writeReplicated";
+    return { ...write, kind, holders, size: peers.length };
   }
 }
