@@ -52,6 +52,10 @@ extension Flag {
         "--links", .none,
         "damage links around a healthy majority, where the service must settle; --peers all "
             + "then means 3 to 5")
+    static let combined = Flag(
+        "--combined", .none,
+        "combine bad links with broken services, disks and machines, where giving way must not "
+            + "make things worse; --peers all then means 3 to 5")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "give every run the timing that raftctl init writes for TIME, such as 3s")
@@ -93,7 +97,7 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .links,
+        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .links, .combined,
         .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker, .noBytes,
         .members,
     ],

@@ -26,7 +26,7 @@ struct SimulationOptions {
     let timeout: Duration?
 
     let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
-    let hasDamagedLinks: Bool
+    let hasDamagedLinks, combinesFaults: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let pagePath, svgPath: String?
@@ -46,6 +46,7 @@ struct SimulationOptions {
         hasHiccups = arguments.has(.hiccups)
         hasDefects = arguments.has(.defects)
         hasDamagedLinks = arguments.has(.links)
+        combinesFaults = arguments.has(.combined)
         timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.parseCount(.changes, in: 1...100)
@@ -61,6 +62,7 @@ struct SimulationOptions {
             .hiccups: [.verdict, .resources, .changes, .standby],
             .defects: [.changes, .standby, .hiccups],
             .links: [.verdict, .resources, .changes, .standby, .hiccups, .defects],
+            .combined: [.verdict, .resources, .changes, .standby, .hiccups, .defects, .links],
         ]
         for (mode, flags) in incompatible where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
@@ -85,10 +87,11 @@ extension ParsedArguments {
     /// Returns the cluster sizes that `--peers` selects, which are 1 to 7 for `all` and otherwise a
     /// single size.
     ///
-    /// `--links` needs a majority without the leader, and so at least three peers.
+    /// `--links` and `--combined` need a majority without the leader, and so at least three peers.
     fileprivate func clusterSizes() throws(UsageError) -> ClosedRange<Int> {
-        guard value(.peers) != "all" else { return has(.links) ? 3...5 : 1...7 }
-        let size = try parseCount(.peers, in: (has(.links) ? 3 : 1)...101) ?? 5
+        let needsSpares = has(.links) || has(.combined)
+        guard value(.peers) != "all" else { return needsSpares ? 3...5 : 1...7 }
+        let size = try parseCount(.peers, in: (needsSpares ? 3 : 1)...101) ?? 5
         return size...size
     }
 
@@ -150,6 +153,7 @@ extension SimulationOptions {
             return Simulation(defectsAmong: peers, seed: seed, hasResources: hasResources)
         }
         if hasDamagedLinks { return Simulation(damagedLinksAmong: peers, seed: seed) }
+        if combinesFaults { return Simulation(combinedFaultsAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
@@ -171,10 +175,10 @@ extension SimulationOptions {
         func commaSeparated(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
+        let hasOwnFaults = hasHiccups || hasDefects || hasDamagedLinks || combinesFaults
         let values: KeyValuePairs<Flag, String?> = [
             .peers: peers,
-            .seconds: changes == nil && !hasHiccups && !hasDefects && !hasDamagedLinks
-                ? "\(seconds)" : nil,
+            .seconds: changes == nil && !hasOwnFaults ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
             .clients: clients?.description, .burst: burst?.description,
             .with: commaSeparated(requiredFaults),
@@ -184,7 +188,7 @@ extension SimulationOptions {
         let switches: KeyValuePairs<Flag, Bool> = [
             .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
             .resources: hasResources, .hiccups: hasHiccups, .defects: hasDefects,
-            .links: hasDamagedLinks,
+            .links: hasDamagedLinks, .combined: combinesFaults,
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
             + switches.filter(\.value).map(\.key.name)

@@ -145,6 +145,7 @@ private let pinnedStrings: [Strings] = [
             "elections lost or split", "terms", "leadership transfers begun", "commands started",
             "orders of dead leaders", "commands ended by a check", "good verdicts",
             "other verdicts", "losses survived after a good verdict",
+                "ms lost to combined faults", "ms lost without giving way",
         ]),
     Strings(
         LeadershipTrial.self,

@@ -393,7 +393,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// Tells the node the facts that it reads only during its steps.
     private mutating func reportWorkAndDiskToNode(at now: Instant) {
-        node.report(.work(workStatus))
+        if settings.reportsWork { node.report(.work(workStatus)) }
         node.report(.leaseUsage(workState == .stuck ? .unbounded : .until(reportedLeaseEnd)))
         node.report(.preemption(isOn: settings.isPreempting))
         let writeDuration = now - (diskHealth.writeStartTime ?? now)

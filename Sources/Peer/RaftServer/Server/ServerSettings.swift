@@ -96,6 +96,11 @@ package struct ServerSettings: Hashable, Sendable {
     /// This is slow, because it copies the log.
     package var recordsNodeSteps = false
 
+    /// Whether the node is told about the leader's work, without which it never gives way.
+    ///
+    /// Only the simulator turns this off, to see what giving way changes.
+    package var reportsWork = true
+
     /// The version of the program, which is logged and reported to clients.
     ///
     /// `nil` leaves the version out.

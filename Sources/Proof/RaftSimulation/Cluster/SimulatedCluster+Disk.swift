@@ -44,7 +44,8 @@ extension SimulatedCluster {
 
     /// Decides whether the disk is too full for the log entries or the snapshot in a change.
     private mutating func isDiskFull(for change: DurableChange, at index: Int) -> Bool {
-        guard isFaulty, change.log != nil || change.snapshot != nil else { return false }
+        guard change.log != nil || change.snapshot != nil else { return false }
+        guard isFaulty else { return peers[index].staysFull }
         guard change.snapshot != nil, peers[index].refusedSnapshots > 0 else {
             return now < peers[index].fullUntil
         }

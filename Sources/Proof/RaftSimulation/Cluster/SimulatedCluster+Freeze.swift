@@ -12,7 +12,7 @@ struct FrozenMachine: Sendable {
 
 extension SimulatedCluster {
     /// A duration in microseconds that is longer than any simulation run.
-    private static let indefinitely: Int64 = 86_400_000_000
+    static let indefinitely: Int64 = 86_400_000_000
 
     /// Freezes a machine, as a hypervisor does when it suspends a virtual machine.
     ///

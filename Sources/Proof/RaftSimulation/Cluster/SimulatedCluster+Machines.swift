@@ -112,6 +112,7 @@ extension SimulatedCluster {
         server.promiseDuration = disk.promiseDuration
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.recordsNodeSteps = true
+        server.reportsWork = settings.givesWay
         server.snapshotThresholdBytes = settings.leastLogBytes
         server.appliedBytesPerStep = settings.appliedBytesPerIteration
         return ServiceServer(

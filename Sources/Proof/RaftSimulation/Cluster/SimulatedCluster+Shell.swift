@@ -34,7 +34,8 @@ extension SimulatedCluster {
         let fault = randomFault(if: isInjecting(.commandEnd) && generators.processes.oneIn(odds))
         let duration = generators.processes.longTailedNumber(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
-        return startShellProcess(.cleanup, fault, at: index, taking: duration)
+        return startShellProcess(
+            .cleanup, fault, at: index, taking: settings.cleanupDuration ?? duration)
     }
 
     /// Simulates the cleanup that a daemon runs before it starts listening.

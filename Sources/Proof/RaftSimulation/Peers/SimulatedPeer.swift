@@ -78,6 +78,9 @@ struct SimulatedPeer: Sendable {
     /// The time until which the disk has no room for the log.
     var fullUntil = TrueTime.zero
 
+    /// Whether the disk is full although no random faults are injected.
+    var staysFull = false
+
     /// The time until which the disk completes no write.
     var stalledUntil = TrueTime.zero
 

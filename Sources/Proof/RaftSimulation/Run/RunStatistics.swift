@@ -61,6 +61,9 @@ package struct RunStatistics: Hashable, Sendable {
         /// The health verdicts which do not say that the cluster can survive the loss of a peer.
         case badVerdicts = "other verdicts"
         case lossesSurvived = "losses survived after a good verdict"
+        /// The time without a working service after a combination of faults.
+        case harm = "ms lost to combined faults"
+        case baselineHarm = "ms lost without giving way"
 
         package var description: String { rawValue }
     }

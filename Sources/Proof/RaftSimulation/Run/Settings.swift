@@ -125,6 +125,12 @@ package struct Settings: Hashable, Sendable {
 
     var unitRestart = UnitRestartSettings()
 
+    /// How many microseconds each cleanup takes, or `nil` if that is random and usually short.
+    var cleanupDuration: Int64?
+
+    /// Whether leaders give way, which is switched off to see what giving way changes.
+    var givesWay = true
+
     /// The number of peers that run the command without `--standby` while the other peers use that
     /// option.
     ///

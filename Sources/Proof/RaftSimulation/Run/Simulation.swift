@@ -10,7 +10,7 @@ internal import RaftSafetyChecker
 /// The usual run injects random faults for `faultyMilliseconds`, heals a majority and expects a
 /// leader, and finally heals all peers and runs further tests on them. Other kinds of run change
 /// the members, inject only brief disturbances, damage links, break the service on most machines,
-/// or test the verdict of `raftctl check`.
+/// combine those faults, or test the verdict of `raftctl check`.
 ///
 /// A run is deterministic, so running the same value again reproduces a violation.
 /// ``shrunkToSimplestFailure(report:)`` searches for a simpler run that still fails.
@@ -39,6 +39,16 @@ package struct Simulation: Hashable, Sendable {
 
     /// Whether the run's only fault is lasting damage to links.
     private var hasDamagedLinks = false
+
+    /// Whether the run combines faults, and compares the result with a cluster that never gives way.
+    private var combinesFaults = false
+
+    /// Creates a run in which a fault of the network meets broken services, disks and machines.
+    package init(combinedFaultsAmong peers: Int, seed: UInt64) {
+        settings = .withCombinedFaults(peers: peers, seed: seed)
+        faultyMilliseconds = 0
+        combinesFaults = true
+    }
 
     /// Creates a run in which links become, and stay, cut, slow, lossy or intermittent.
     package init(damagedLinksAmong peers: Int, seed: UInt64) {
@@ -97,6 +107,10 @@ package struct Simulation: Hashable, Sendable {
         if hasHiccups { return testBriefDisturbances() }
         if hasDamagedLinks { return testDamagedLinks() }
         if hasDefects { return testDefects() }
+        if combinesFaults {
+            var comparison = GivingWayComparison(settings)
+            return comparison.run()
+        }
         return checksVerdict ? testHealthVerdict() : injectFaultsAndHeal()
     }
 
