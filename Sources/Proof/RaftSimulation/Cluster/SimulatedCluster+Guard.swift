@@ -47,15 +47,18 @@ extension SimulatedCluster {
 
     /// Lets a guard process handle its pending inputs and then its timers.
     private mutating func wakeGuard(_ index: Int, _ incarnation: Int) {
+        handleResults(byGuardOf: index, incarnation)
         while isGuardRunning(index, incarnation),
             let (_, input) = peers[index].guardProcess?.inbox.popNext(dueBy: now)
         {
             // The notice is out of date if the guard has started another process in the meantime.
             if input == .descendantsGone, guardHasDescendants(index) { continue }
             handle(input, byGuardOf: index)
+            handleResults(byGuardOf: index, incarnation)
         }
         guard isGuardRunning(index, incarnation) else { return }
         handle(.clockAdvanced, byGuardOf: index)
+        handleResults(byGuardOf: index, incarnation)
         scheduleWakeUp(ofGuardOf: index, incarnation)
     }
 
@@ -70,24 +73,38 @@ extension SimulatedCluster {
         schedule(at: time) { $0.wakeGuard(index, incarnation) }
     }
 
-    /// Returns whether this incarnation of a machine's guard process still exists and is not
-    /// suspended.
+    /// Returns whether this incarnation of a machine's guard process still exists, and is neither
+    /// suspended nor blocked.
     private func isGuardRunning(_ index: Int, _ incarnation: Int) -> Bool {
         peers[index].guardProcess?.incarnation == incarnation
             && peers[index].guardProcess?.isSuspended == false
+            && now >= peers[index].guardProcess?.busyUntil ?? .zero
     }
 
-    /// Passes an input to a guard, executes its actions, and feeds their results back at once.
-    private mutating func handle(_ input: GuardInput, byGuardOf index: Int) {
-        var inputs = [input]
-        while !inputs.isEmpty {
-            let instant = localTime(of: index)
-            let input = inputs.removeFirst()
-            let actions = peers[index].guardProcess?.logic.handle(input, at: instant) ?? []
-            reportViolations(
-                checker.health[index].checkStep(input, actions, at: instant), by: index)
-            for action in actions { inputs += perform(action, byGuardOf: index) }
+    /// Feeds the results of a guard's actions back to it, as soon as those actions have ended.
+    private mutating func handleResults(byGuardOf index: Int, _ incarnation: Int) {
+        while isGuardRunning(index, incarnation),
+            peers[index].guardProcess?.results.isEmpty == false,
+            let result = peers[index].guardProcess?.results.removeFirst()
+        {
+            handle(result, byGuardOf: index)
         }
+    }
+
+    /// Passes an input to a guard, and executes its actions.
+    private mutating func handle(_ input: GuardInput, byGuardOf index: Int) {
+        let instant = localTime(of: index)
+        let actions = peers[index].guardProcess?.logic.handle(input, at: instant) ?? []
+        reportViolations(checker.health[index].checkStep(input, actions, at: instant), by: index)
+        for action in actions {
+            let results = perform(action, byGuardOf: index)
+            peers[index].guardProcess?.results += results
+        }
+        guard settings.unitKillDuration > 0, actions.contains(.unit(.kill)),
+            let incarnation = peers[index].guardProcess?.incarnation
+        else { return }
+        peers[index].guardProcess?.busyUntil = now + settings.unitKillDuration
+        schedule(after: settings.unitKillDuration) { $0.wakeGuard(index, incarnation) }
     }
 
     private mutating func perform(_ action: GuardAction, byGuardOf index: Int) -> [GuardInput] {

@@ -31,6 +31,12 @@ struct SimulatedGuard: Sendable {
 
     /// The daemon's orders and the events of child processes that the guard has not read yet.
     var inbox = EventQueue<GuardInput>()
+
+    /// The results of the guard's own actions, which it handles before it reads its inbox.
+    var results: [GuardInput] = []
+
+    /// The time until which the guard is blocked in a slow action.
+    var busyUntil = TrueTime.zero
 }
 
 /// The simulated processes of the service's command, which consist of a main process and possibly

@@ -210,6 +210,8 @@ extension Settings {
         let services = isStandby ? [.command] : GuardPlan.ServiceKind.allCases
         let service = services[Int(seed % UInt64(services.count))]
         command = command?.adapted(to: timing, addingAddressTo: service)
+        // That is longer than the guard waits between two kills.
+        if seed.isMultiple(of: 2) { unitKillDuration = 3_000 }
     }
 
     /// Makes sure that the run has guard processes and a command, which also has a health check if

@@ -128,6 +128,9 @@ package struct Settings: Hashable, Sendable {
     /// How many microseconds each cleanup takes, or `nil` if that is random and usually short.
     var cleanupDuration: Int64?
 
+    /// For how many microseconds each kill of the unit blocks the guard, as on a slow machine.
+    var unitKillDuration: Int64 = 0
+
     /// Whether leaders give way, which is switched off to see what giving way changes.
     var givesWay = true
 
