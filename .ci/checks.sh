@@ -241,6 +241,7 @@ simulation() {
 465 495 --peers all --resources
 495 530 --peers all --hiccups
 530 570 --peers all --links
+600 630 --peers all --combined
 END
 }
 

@@ -29,10 +29,17 @@ extension Scenario {
     }
 
     /// Lets the lease run out, and then reports that the interrupted work is in the given state.
-    fileprivate mutating func loseLease(work: LeaderWorkStatus = .ended) {
+    fileprivate mutating func interrupt(work: LeaderWorkStatus = .ended) {
         run(for: .milliseconds(2_500))
         report(.work(work))
         interruptWork(in: 5)
+    }
+
+    /// Interrupts the work, and lets the probes at the end of the lease go unanswered.
+    fileprivate mutating func loseLease(work: LeaderWorkStatus = .ended) {
+        interrupt(work: work)
+        let end = now + .milliseconds(700)
+        while node.isLeader, now < end { waitForDeadline() }
     }
 }
 
@@ -51,38 +58,102 @@ struct GivingWayTests {
     @Test(
         "the lease is released only if the work has ended, and not before promises to clients end")
     func releasedLease() {
-        let releases: [LeaderWorkStatus: LeaseRelease?] = [
-            .running: nil, .ended: LeaseRelease(leader: 0, lease: .milliseconds(200)),
-            .abandoned: LeaseRelease(leader: 0, lease: nil),
-        ]
-        for (work, release) in releases {
+        for work in [LeaderWorkStatus.running, .ended, .abandoned] {
             var node = leader()
-            node.report(.leaseUsage(.until(node.now + .milliseconds(2_700))))
+            let promised = node.now + .seconds(4)
+            node.report(.leaseUsage(.until(promised)))
             node.loseLease(work: work)
-            #expect(node.node.currentRelease == release)
-            #expect(node.node.isLeader == (release == nil))
+            let release = LeaseRelease(leader: 0, lease: work == .ended ? promised - node.now : nil)
+            #expect(node.node.currentRelease == (work == .running ? nil : release))
+            #expect(node.node.isLeader == (work == .running))
         }
+    }
+
+    @Test(
+        "a leader waits for the end of a stall, unless its work was interrupted in the last minute",
+        arguments: [50, 70])
+    func stall(secondsBetween: Int) {
+        var node = leader()
+        node.interrupt()
+        node.run(for: .milliseconds(200))
+        node.run(for: .seconds(secondsBetween), answeredBy: [1, 2])
+        #expect(node.node.lease(at: node.now) != nil)
+        node.interrupt()
+        #expect(node.node.isLeader == (secondsBetween > 60))
+    }
+
+    @Test("a leader gives way at the first interruption if its renewals were delayed before")
+    func warned() {
+        var node = leader()
+        node.run(for: .seconds(1))
+        node.run(for: .seconds(1), answeredBy: [1, 2])
+        node.interrupt()
+        #expect(!node.node.isLeader)
+    }
+
+    @Test("a leader stays if a stall ends while its work is stopping")
+    func stallEndsDuringStop() {
+        var node = leader()
+        node.run(for: .milliseconds(2_600))
+        node.run(for: .milliseconds(300), answeredBy: [1, 2])
+        node.report(.work(.ended))
+        node.interruptWork(in: 5)
+        node.run(for: .seconds(1), answeredBy: [1, 2])
+        #expect(node.node.lease(at: node.now) != nil)
+    }
+
+    @Test("a follower says whether it could save a vote")
+    func reportsAbstention() {
+        for isHung in [false, true] {
+            var node = Scenario.following(1, timing: serviceTiming)
+            node.report(.work(.ended))
+            node.report(.disk(isHung: isHung))
+            node.receive(.append(5, by: 1), from: 1)
+            #expect(node.reportedCanVote == !isHung)
+        }
+    }
+
+    @Test(
+        "a follower on which the service has failed lets a silent leader contradict its pre-vote",
+        arguments: [false, true])
+    func endOfStall(doesLeaderAnswer: Bool) {
+        var node = Scenario.following(1, timing: serviceTiming)
+        node.report(.fitness(Fitness(failure: .init(.run, in: 4))))
+        node.run(for: .milliseconds(2_900))
+        node.waitForDeadline()
+        var grant = RequestVote.Reply(term: 5, isGranted: true, isPreVote: true)
+        node.receive(.requestVoteReply(grant), from: 2)
+        grant = RequestVote.Reply(term: 5, isGranted: false, isPreVote: true, isLeader: true)
+        if doesLeaderAnswer { node.receive(.requestVoteReply(grant), from: 1) }
+        node.run(for: .milliseconds(20))
+        #expect(node.node.durable.term == (doesLeaderAnswer ? 5 : 6))
     }
 
     @Test("a leader that cannot be replaced keeps leading, and renews its lease afterwards")
     func irreplaceable() {
         var withDeadFollower = leader()
         withDeadFollower.step(.connectionRefused(by: 2))
+        var withSilentFollower = leader()
+        withSilentFollower.run(for: .seconds(6), answeredBy: [1])
         var unableToVote = leader()
-        unableToVote.run(for: .seconds(4), answeredBy: [1])
-        var withBrokenFollower = unableToVote
-        var unwilling = AppendEntries.Reply(term: 5, isSuccess: true, isWilling: false)
-        unwilling.links = .unknown
-        withBrokenFollower.receive(.appendEntriesReply(unwilling), from: 1)
+        unableToVote.run(for: .seconds(6), answeredBy: [1], links: .good)
         unableToVote.reconfigure(.storage(.unwritable))
+        var withAbstainingFollower = leader()
+        var abstention = AppendEntries.Reply(term: 5, isSuccess: true)
+        abstention.links = .unknown
+        abstention.canVote = false
+        withAbstainingFollower.receive(.appendEntriesReply(abstention), from: 1)
         let leaders = [
             "two peers": leader([0, 1]), "only witnesses": leader(priorities: [1: 0, 2: 0]),
             "poor links": leader(links: .poor), "earlier release": leader(links: nil),
             "dead follower": withDeadFollower, "unable to vote": unableToVote,
-            "one follower silent, and one broken": withBrokenFollower,
+            "silent follower": withSilentFollower, "abstaining follower": withAbstainingFollower,
         ]
         for (name, var node) in leaders {
-            node.loseLease()
+            // The second interruption would make a leader give way at once.
+            node.report(.work(.ended))
+            node.interruptWork(in: 5)
+            node.interrupt()
             node.run(for: .milliseconds(200), answeredBy: [1])
             #expect(node.node.lease(at: node.now) != nil, "\(name)")
         }
@@ -151,6 +222,24 @@ struct LeaseReleaseTests {
         node.receive(release(of: 5), from: 2)
         node.receive(.vote(6, for: 2), from: 2)
         #expect(node.reportedLease == .seconds(3))
+    }
+
+    @Test("poor links recover although they lose every other round, but do not count as good")
+    func lossyLinks() {
+        var node = Scenario.following(1, timing: serviceTiming)
+        node.report(.work(.ended))
+        var request = Probe(term: 5)
+        request.requestsLinkCheck = true
+        node.receive(.probe(request), from: 1)
+        node.run(for: .milliseconds(1_500))
+        #expect(node.node.hasPoorLinks)
+        for _ in 0..<10 {
+            node.receive(.probe(request), from: 1)
+            node.run(for: .milliseconds(204))
+            node.run(for: .milliseconds(204), answeredBy: [1])
+        }
+        node.receive(.append(5, by: 1), from: 1)
+        #expect(node.reportedLinks == .unknown)
     }
 
     @Test("links are poor if no majority answers, and good again after 2 s without a flaw")

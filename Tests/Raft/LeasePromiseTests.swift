@@ -45,6 +45,12 @@ struct LeasePromiseTests {
         #expect(remaining(at: 1_100) == 200)
     }
 
+    @Test("a hand-over does not shorten the wait that follows the start")
+    mutating func handOverAfterStart() {
+        promise.acceptHandOver(lease: .zero, at: at(100), timing)
+        #expect(remaining(at: 100) == 200)
+    }
+
     @Test("a release counts only for its own term and cluster")
     mutating func scopeOfRelease() {
         let release = release(lease: nil)

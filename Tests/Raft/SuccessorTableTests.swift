@@ -9,6 +9,12 @@ private func failed(_ reason: Fitness.FailureReason = .run, in term: Term = 5) -
     Fitness(failure: .init(reason, in: term))
 }
 
+private let backingOff: Fitness = {
+    var fitness = Fitness()
+    fitness.mustNotPreempt = true
+    return fitness
+}()
+
 /// Returns the successors of peer 0, in a cluster of three unless there are more followers.
 private func successors(
     _ followers: [Facts] = [], of own: Own = Own(id: 0), priorities: [NodeID: Int] = [:]
@@ -132,11 +138,17 @@ struct SuccessorTableTests {
         Choice(
             .failedRun, "overloaded", own: failing, Facts(id: 1, keepsUp: false, setsThePace: true),
             isChosen: true),
-        Choice(.failedRun, "poor links", own: failing, Facts(id: 1, links: .poor), isChosen: false),
+        Choice(.failedRun, "poor links", own: failing, Facts(id: 1, links: .poor), isChosen: true),
+        Choice(
+            .failedRun, "poor links and a failure", own: failing,
+            Facts(id: 1, fitness: failed(in: 4), links: .poor), isChosen: false),
+        Choice(
+            .failedRun, "keeps losing its lease", own: failing,
+            Facts(id: 1, fitness: backingOff, links: .poor), isChosen: false),
         Choice(
             .failedRun, "poor links on both",
             own: Own(id: 0, fitness: failed(), isSlowToRenewLease: true),
-            Facts(id: 1, links: .poor), isChosen: true),
+            Facts(id: 1, fitness: backingOff, links: .poor), isChosen: true),
         Choice(
             .failedRun, "a better one may reply",
             own: Own(id: 0, fitness: failed(), awaitsFirstReplies: true),
@@ -205,6 +217,15 @@ struct SuccessorTableTests {
         #expect(successors([Self.lagging, Facts(id: 2)]).replacementTarget == 2)
     }
 
+    @Test("after a failure, poor links rank after a cold peer, but before another failure")
+    func poorLinksAfterFailure() {
+        let poor = Facts(id: 1, fitness: Fitness(.ready), links: .poor)
+        let choices = [Fitness(), failed(in: 4)].map {
+            successors([poor, Facts(id: 2, fitness: $0)], of: Self.failing).choose(for: .failedRun)
+        }
+        #expect(choices == [2, 1])
+    }
+
     @Test("a client's transfer is blocked by a lagging log, a stuck run and a failing check")
     func blockers() {
         let followers = [
@@ -225,12 +246,14 @@ struct SuccessorTableTests {
         var own = Successors.OwnFacts(id: 0)
         var first = Successors.FollowerFacts(id: 1)
         var second = Successors.FollowerFacts(id: 2)
-        var canVote = true
-        var hasService = true
+        var loss = LeaseLoss(duration: .milliseconds(380), mayBeStall: false)
         let givesWay: Bool
     }
 
-    private static let gone = Facts(id: 2, contact: .silent, wasLiveAtLastRenewal: false)
+    private static let gone = Facts(id: 2, contact: .silent, wasHeardLately: false)
+    private static let failedSpare = Facts(id: 1, fitness: failed())
+    private static let witness = Facts(id: 2, isWilling: false)
+    private static let connected = Facts(id: 1, links: .good)
     private static let slow = Own(id: 0, hasAlwaysBeenSlow: true)
 
     static let waysToGive: [GivingWay] = [
@@ -247,16 +270,49 @@ struct SuccessorTableTests {
         GivingWay(
             testDescription: "good links", own: slow, first: Facts(id: 1, links: .good),
             givesWay: true),
-        GivingWay(testDescription: "silent follower", second: gone, givesWay: true),
+        GivingWay(testDescription: "silent follower", second: gone, givesWay: false),
         GivingWay(
-            testDescription: "silent, and no service", second: gone, hasService: false,
-            givesWay: false),
+            testDescription: "silent, but reached by the other", first: connected, second: gone,
+            givesWay: true),
         GivingWay(
-            testDescription: "silent, and no own vote", second: gone, canVote: false,
-            givesWay: false),
+            testDescription: "silent, but reached by a witness",
+            first: Facts(id: 1, isWilling: false, links: .good), second: gone,
+            loss: LeaseLoss(duration: .milliseconds(600), mayBeStall: false), givesWay: true),
+        GivingWay(
+            testDescription: "silent, and no own vote", own: Own(id: 0, canVote: false),
+            first: connected, second: gone, givesWay: false),
         GivingWay(
             testDescription: "silent, and the other is broken",
-            first: Facts(id: 1, fitness: failed(.check)), second: gone, givesWay: false),
+            first: Facts(id: 1, fitness: failed(.check), links: .good), second: gone,
+            givesWay: false),
+        GivingWay(
+            testDescription: "a witness cannot vote",
+            second: Facts(id: 2, isWilling: false, canVote: false), givesWay: false),
+        GivingWay(
+            testDescription: "perhaps a stall",
+            loss: LeaseLoss(duration: .milliseconds(500), mayBeStall: true), givesWay: false),
+        GivingWay(
+            testDescription: "too long for a stall",
+            loss: LeaseLoss(duration: .milliseconds(510), mayBeStall: true), givesWay: true),
+        GivingWay(
+            testDescription: "failed on the only spare", first: failedSpare, second: witness,
+            givesWay: false),
+        GivingWay(
+            testDescription: "failed there, but no renewal for the longest timeout",
+            first: failedSpare, second: witness,
+            loss: LeaseLoss(duration: .milliseconds(600), mayBeStall: false), givesWay: true),
+        GivingWay(
+            testDescription: "failed on the leader too", own: failing, first: failedSpare,
+            second: witness, givesWay: true),
+        GivingWay(
+            testDescription: "failed on the only spare that is not off",
+            first: Facts(id: 1, fitness: failed(), links: .good), second: gone, givesWay: false),
+        GivingWay(
+            testDescription: "stopped by the operator", own: Own(id: 0, pause: .stoppedByOperator),
+            givesWay: false),
+        GivingWay(
+            testDescription: "paused while running", own: Own(id: 0, pause: .leftRunning),
+            loss: LeaseLoss(duration: .zero, mayBeStall: true), givesWay: true),
         GivingWay(
             testDescription: "programs missing",
             first: Facts(id: 1, fitness: failed(.start, in: 0)),
@@ -267,11 +323,10 @@ struct SuccessorTableTests {
             second: Facts(id: 2, isWilling: false), givesWay: true),
     ]
 
-    @Test("a leader gives way unless it has evidence against that", arguments: waysToGive)
+    @Test("a leader gives way only if that can help", arguments: waysToGive)
     func givingWay(_ row: GivingWay) {
-        let mayBeReplaced = successors([row.first, row.second], of: row.own)
-            .mayReplaceLeader(thatCanVote: row.canVote, hasService: row.hasService)
-        #expect(mayBeReplaced == row.givesWay)
+        let successors = successors([row.first, row.second], of: row.own)
+        #expect(successors.shouldGiveWay(after: row.loss) == row.givesWay)
     }
 
     @Test("election slots follow priority and ids, and unfit peers wait for all others")
@@ -283,6 +338,8 @@ struct SuccessorTableTests {
         #expect(delay(Own(id: 0), priorities: [0: 2]) == 0)
         #expect(delay(Own(id: 2, fitness: Fitness(.warming))) == 30)
         #expect(delay(Own(id: 2, hasPoorLinks: true)) == 200)
+        #expect(delay(Own(id: 2, fitness: failed())) == 30)
+        #expect(delay(Own(id: 2, fitness: failed(), hasLeaderGivenWay: true)) == 430)
     }
 
     @Test("of two rivals, the fitter one goes first, and otherwise the one with the earlier slot")
@@ -298,5 +355,15 @@ struct SuccessorTableTests {
         #expect(!goesFirst(Own(id: 0, fitness: ready, hasLostElection: true), after: 1))
         let last = [Self.failing, Own(id: 0, hasPoorLinks: true), Own(id: 0, isLastResort: true)]
         #expect(!last.contains { goesFirst($0, after: nil) })
+    }
+
+    @Test("in an election, poor links rank before a failure, unless the peer has one too")
+    func poorLinksInElection() {
+        var rival = RequestVote(term: 6, candidate: 2, lastLog: .zero, isPreVote: true)
+        rival.fitness = failed()
+        let isFitter = [Fitness(), failed(in: 4)].map {
+            successors(of: Own(id: 0, fitness: $0, hasPoorLinks: true)).isFitter(than: rival)
+        }
+        #expect(isFitter == [true, false])
     }
 }

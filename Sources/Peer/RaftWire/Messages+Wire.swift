@@ -104,6 +104,7 @@ extension AppendEntries.Reply: WireObject {
         fitness = try Fitness(fields)
         // A later release may send a quality that this one does not know.
         links = try fields.textIfPresent("links").map { LinkRating(rawValue: $0) ?? .unknown }
+        canVote = try !fields.flagIfPresent("abstains")
         held = min(
             try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.maximumRoundTrip)
     }
@@ -115,6 +116,7 @@ extension AppendEntries.Reply: WireObject {
         fields.writeIfSet(!isWilling, "unwilling")
         try fitness.write(to: &fields)
         fields.writeIfPresent(links?.rawValue, "links")
+        fields.writeIfSet(!canVote, "abstains")
         try fields.writeIfPresent(match, "matchIndex")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")

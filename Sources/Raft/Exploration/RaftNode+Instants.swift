@@ -118,6 +118,8 @@ extension Leader {
         cause = .timeout
         lateRounds = 0
         hasAlwaysBeenSlow = false
+        // With the last renewal long ago, an interruption makes the leader give way at once.
+        renewals = LeaseRenewals(electedAt: .zero)
         electionTime.applyMapping(for: .contact, mapping)
         leaseFreeFrom.applyMapping(for: .deadline, mapping)
         for follower in followers.map(\.peer) { self[follower]?.mapInstants(mapping) }

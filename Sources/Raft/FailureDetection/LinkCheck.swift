@@ -2,9 +2,11 @@
 ///
 /// The raw values appear in datagrams.
 package enum LinkRating: String, Hashable, Sendable, CaseIterable {
+    /// A majority answers every round of probes.
     case good
-    /// The peer has no current result.
+    /// The peer has no current result, or its links lose datagrams but would hold a lease.
     case unknown
+    /// No majority has answered for so long that a lease would be in danger.
     case poor
 }
 
@@ -15,7 +17,7 @@ package enum LinkRating: String, Hashable, Sendable, CaseIterable {
 /// successor, although it could never win an election. So a leader asks for a link check when it
 /// may soon need a successor, and the follower reports the result in its replies to heartbeats.
 struct LinkCheck: Hashable, Sendable {
-    var quality = LinkRating.unknown
+    private(set) var quality = LinkRating.unknown
 
     /// When the check was last asked for.
     var requestTime: Instant
@@ -31,10 +33,13 @@ struct LinkCheck: Hashable, Sendable {
     /// When this peer sent the newest probes that a majority has answered, or else the first ones.
     private var lastQuorumContact: Instant
 
-    /// The time since which a majority has answered every round of probes promptly.
-    private var flawlessSince: Instant
+    /// The time until which the links count as poor, even if a majority answers.
+    private var poorUntil = Instant.zero
 
-    /// How long poor links must work without a flaw before they count as good again.
+    /// The time from which links that were poor may count as good, unless a round is missed first.
+    private var goodFrom = Instant.zero
+
+    /// How long poor links must work before their rating improves.
     private static let probation = Duration.seconds(2)
 
     /// How long a peer with poor links keeps probing when no leader is in contact with it.
@@ -44,15 +49,19 @@ struct LinkCheck: Hashable, Sendable {
         requestTime = now
         nextProbeTime = now
         lastQuorumContact = now
-        flawlessSince = now
+    }
+
+    mutating func rateAsPoor(at now: Instant) {
+        quality = .poor
+        poorUntil = now + Self.probation
+        goodFrom = poorUntil
     }
 
     /// Lowers the quality if no majority has answered for some time.
     mutating func checkForSilence(at now: Instant, _ timing: Timing) {
         let silence = now - lastQuorumContact
         if silence > timing.promptRenewalWindow {
-            quality = .poor
-            flawlessSince = now
+            rateAsPoor(at: now)
         } else if quality == .good, silence > timing.twoRoundsWindow * 2 + (roundTrip ?? .zero) {
             quality = .unknown
         }
@@ -62,8 +71,9 @@ struct LinkCheck: Hashable, Sendable {
     mutating func recordQuorumContact(sentAt sendTime: Instant, at now: Instant, _ timing: Timing) {
         guard roundTrip == nil || sendTime > lastQuorumContact else { return }
         checkForSilence(at: now, timing)
-        if sendTime > lastQuorumContact + timing.twoRoundsWindow { flawlessSince = now }
-        if quality != .poor || now >= flawlessSince + Self.probation { quality = .good }
+        let hasMissedRound = sendTime > lastQuorumContact + timing.twoRoundsWindow
+        if hasMissedRound, now < goodFrom { goodFrom = now + Self.probation }
+        if now >= poorUntil { quality = hasMissedRound || now < goodFrom ? .unknown : .good }
         lastQuorumContact = sendTime
         roundTrip = now - sendTime
     }
@@ -72,7 +82,12 @@ struct LinkCheck: Hashable, Sendable {
 // MARK: - The follower
 
 extension RaftNode {
-    var hasPoorLinks: Bool { linkCheck?.quality == .poor }
+    package var hasPoorLinks: Bool { linkCheck?.quality == .poor }
+
+    /// Whether this peer campaigns at its leader's request, although its links are poor.
+    package var isTakingOverDespitePoorLinks: Bool {
+        hasPoorLinks && role.candidate?.transfer != nil
+    }
 
     /// What this peer tells its leader about its links, or `nil` if it has to pass for a peer of an
     /// earlier version (see `LeaderWorkStatus.unreported`).
@@ -134,9 +149,8 @@ extension RaftNode {
             host.isPreempting && follower.steadySince != nil
             && membership.priority(of: peer) > membership.priority(of: id)
         let mayRelieveCaretaker = leader.isCaretaker && !wantsToLead && follower.isWilling
-        guard mayPreempt || mayRelieveCaretaker || isSlowToRenewLease(leader, at: step.now) else {
-            return
-        }
+        let mayGiveWay = leader.renewals.isInterrupted || isSlowToRenewLease(leader, at: step.now)
+        guard mayPreempt || mayRelieveCaretaker || mayGiveWay else { return }
         var probe = Probe(term: durable.term)
         probe.requestsLinkCheck = true
         step.send(.probe(probe), to: peer)

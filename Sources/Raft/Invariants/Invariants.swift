@@ -52,7 +52,8 @@ extension Invariants {
         guard let preVote = follower.preVote else { return }
         expect(preVote.granted.contains(node.id), "a pre-vote begins with the peer's own")
         expect(
-            preVote.electionResult(in: node.membership) != .won || follower.isVerifyingRefusal,
+            preVote.electionResult(in: node.membership) != .won || follower.isVerifyingRefusal
+                || preVote.isDelayed,
             "a pre-vote that is won is an election, unless the leader may yet contradict")
         expect(node.mayStartElection, "only a peer that may vote asks for votes")
     }

@@ -85,7 +85,10 @@ struct LeasePromise: Hashable, Sendable {
     private mutating func shorten(to lease: Duration?, at now: Instant, _ timing: Timing) {
         guard let lease, let acknowledged = lastAcknowledgementTime else { return }
         let end = now + timing.leaseWait(after: lease)
-        lastAcknowledgementTime = min(acknowledged, end - timing.electionTimeout.lowerBound)
+        let shortened = min(acknowledged, end - timing.electionTimeout.lowerBound)
+        // If the disk was lost or rolled back, this peer may have acknowledged a later leader
+        // before it started.
+        lastAcknowledgementTime = max(shortened, startTime)
     }
 
     // MARK: The release of a lease
@@ -99,9 +102,6 @@ struct LeasePromise: Hashable, Sendable {
         assert(releasedTerm.map { $0.term < term } ?? true, "a release is final for its term")
         releasedTerm = ReleasedTerm(term: term, release: release)
         shorten(to: release.lease, at: now, timing)
-        // If the disk was lost or rolled back, this peer may have acknowledged a later leader
-        // before it started.
-        lastAcknowledgementTime = lastAcknowledgementTime.map { max($0, startTime) }
     }
 
     /// Returns the release of `term`, or `nil` if this peer knows of none.

@@ -11,19 +11,19 @@ extension RaftNode {
         return leader.followers.allSatisfy { $0.links != nil || $0.lastAnsweredSendTime == nil }
     }
 
-    /// Gives way if the lease was not renewed in time, and another peer may do better.
+    /// Whether this peer could save a vote now.
+    var canVoteNow: Bool { abstention == nil && !host.isDiskHung }
+
+    /// Gives way if the lease was not renewed in time, and `Successors` says that this can help.
     ///
     /// Suppose that the minimum election timeout is 3 s, and that the replies to peer 1 are lost
-    /// from 0 s on. At 2.5 s, its service is told to stop. Once the service has ended, peer 1 gives
-    /// way, and peer 2 starts the service a few milliseconds later.
-    ///
-    /// A leader without running work has lost nothing yet, so it first probes its followers.
+    /// from 0 s on. At 2.5 s, its service is told to stop. At 3 s, its lease ends, and it probes its
+    /// followers in vain. It gives way, and peer 2 starts the service a few milliseconds later.
     mutating func giveWayIfLeaseIsLost(isWorkInterrupted: Bool, _ step: inout Step) {
+        if isWorkInterrupted { role.leader?.renewals.recordInterruption(at: step.now, timing) }
         guard let leader = role.leader, host.work != .running,
-            isWorkInterrupted || leader.isOutOfTouch,
-            canReleaseLease,
-            rankSuccessors(at: step.now).mayReplaceLeader(
-                thatCanVote: abstention == nil, hasService: hasService)
+            let loss = leader.renewals.loss(isOutOfTouch: leader.isOutOfTouch, at: step.now),
+            canReleaseLease, rankSuccessors(at: step.now).shouldGiveWay(after: loss)
         else { return }
         giveWay(&step)
     }
@@ -36,7 +36,7 @@ extension RaftNode {
             earlierLeasesEnd: leaseFreeFrom ?? step.now, at: step.now)
         stepDown(.lostQuorum, &step)
         adoptRelease(LeaseRelease(leader: id, lease: lease), &step)
-        linkCheck?.quality = .poor
+        linkCheck?.rateAsPoor(at: step.now)
     }
 
     /// Returns whether this leader's lease is in danger, because a majority is slow to answer.

@@ -63,6 +63,8 @@ extension RaftNode {
         if timing.leavesTimeForWork(roundTrip: step.now - sent) {
             resetLeaderFailureDetector(at: step.now)
         }
+        role.leader?.renewals.recordRenewal(
+            sentAt: sent, after: before ?? sent, at: step.now, timing)
         if leader.hasAlwaysBeenSlow,
             timing.heartbeatPeriod + (step.now - sent) <= timing.promptRenewalWindow
         {

@@ -89,6 +89,9 @@ public struct AppendEntries: Hashable, Sendable {
         /// How well the follower reaches a majority, or `nil` if it runs an earlier version.
         package var links: LinkRating?
 
+        /// Whether the follower could save a vote now, which an earlier version does not say.
+        package var canVote = true
+
         /// The index up to which the log on the follower's disk matches the leader's log.
         ///
         /// It is `nil` if the logs do not match, or if the follower does not report it.

@@ -16,6 +16,10 @@ package enum HostReport: Hashable, Sendable {
     case preemption(isOn: Bool)
     /// Whether the disk flush that is in progress has taken longer than a heartbeat interval.
     case flush(isSlow: Bool)
+    /// Whether the disk has not answered for so long that it is not expected to save a vote.
+    case disk(isHung: Bool)
+    /// What the operator's pause means for the work.
+    case pause(WorkPause)
     /// Whether the state machine is too far behind with applying entries to accept more of them.
     case stateMachine(isOverloaded: Bool)
 }
@@ -33,6 +37,18 @@ package enum LeaderWorkStatus: Hashable, Sendable {
     case ended
     /// Waiting for the work is pointless, but a part of it may still be running.
     case abandoned
+}
+
+/// What `raftctl pause` means for the leader's work.
+///
+/// A paused leader starts no systemd unit, not even one that an expired lease has stopped.
+package enum WorkPause: Hashable, Sendable {
+    /// The work starts whenever the leader has a lease.
+    case notPaused
+    /// The work is meant to run, but this leader would not start it again.
+    case leftRunning
+    /// The operator has stopped the work, so it must start nowhere.
+    case stoppedByOperator
 }
 
 /// The time until which a client or the service may still rely on this leader's lease.
@@ -61,6 +77,8 @@ package struct HostStatus: Hashable, Sendable {
 
     private(set) var isPreempting = false
     private(set) var isFlushSlow = false
+    private(set) var isDiskHung = false
+    private(set) var pause = WorkPause.notPaused
 
     /// The end of the log when the state machine became overloaded, or `nil` if it is not.
     private var lastAcceptableIndex: LogIndex?
@@ -80,6 +98,8 @@ package struct HostStatus: Hashable, Sendable {
         case .recentRuns(let runs): recentRuns = runs
         case .preemption(let isOn): isPreempting = isOn
         case .flush(let isSlow): isFlushSlow = isSlow
+        case .disk(let isHung): isDiskHung = isHung
+        case .pause(let pause): self.pause = pause
         case .stateMachine(let isOverloaded):
             lastAcceptableIndex = isOverloaded ? lastAcceptableIndex ?? lastIndex : nil
         }

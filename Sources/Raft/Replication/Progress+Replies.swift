@@ -28,6 +28,7 @@ extension Progress {
         if lastAnsweredSendTime == sent {
             fitness = reply.fitness
             links = reply.links
+            canVote = reply.canVote
             refusesConnections = false
         }
         if reply.hasFailedLately || links == .poor { steadySince = nil }

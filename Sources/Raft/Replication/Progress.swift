@@ -55,6 +55,9 @@ struct Progress: Hashable, Sendable {
     /// The value is `nil` before the first reply, and if the follower runs an earlier version.
     var links: LinkRating?
 
+    /// Whether the follower could save a vote, according to its latest reply.
+    var canVote = true
+
     /// Whether the follower's machine has refused a datagram since the follower's latest reply.
     var refusesConnections = false
 

@@ -110,6 +110,7 @@ extension RaftNode {
             isAhead: isAhead)
         reply.fitness = host.fitness
         reply.links = reportedLinks
+        if host.reportsWork { reply.canVote = canVoteNow }
         if step.holdTime >= .milliseconds(1) { reply.held = step.holdTime }
         step.sendReply(.appendEntriesReply(reply), to: peer)
     }

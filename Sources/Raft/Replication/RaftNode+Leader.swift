@@ -16,6 +16,7 @@ extension RaftNode {
                 followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead && !reclaimsLeadership,
                 failureDetector: makeLeaderFailureDetector(at: step.now),
+                renewals: LeaseRenewals(electedAt: step.now),
                 hasAlwaysBeenSlow: renewalTime > timing.promptRenewalWindow))
         reserveNextTermIfDrained()
         step.observe(

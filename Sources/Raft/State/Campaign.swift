@@ -26,6 +26,9 @@ struct Campaign: Hashable, Sendable {
     /// and sends fewer requests.
     private static let maxUnansweredCampaigns = 8
 
+    /// Whether this is a pre-vote that has been won, but gives a silent leader time to contradict.
+    var isDelayed = false
+
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {
         requests = RequestSchedule(at: now)
         if cause == .firstStart { requests.backoff = RequestSchedule.startupBackoff }

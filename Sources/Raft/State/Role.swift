@@ -234,6 +234,8 @@ public struct Leader: Hashable, Sendable {
     /// Whether no majority has answered this leader's latest heartbeats and probes in time.
     var isOutOfTouch = false
 
+    var renewals: LeaseRenewals
+
     /// Whether this leader's voters were slow to answer, and its lease has never been renewed
     /// promptly since.
     var hasAlwaysBeenSlow = false

@@ -145,6 +145,11 @@ extension Timing {
         return heartbeatPeriod + min(slack, max(slack.half, .seconds(1)))
     }
 
+    /// The time after the start of a lease within which working links renew it.
+    ///
+    /// It allows for two lost rounds of heartbeats, or for a round trip of 300 ms.
+    var undelayedRenewalWindow: Duration { heartbeatPeriod + threeRoundsWindow }
+
     /// Returns whether work could start under a lease that a majority took `roundTrip` to confirm.
     func leavesTimeForWork(roundTrip: Duration) -> Bool {
         roundTrip + (leaseNotice > .zero ? Self.minimumRunTime : .zero) <= renewalWindow

@@ -10,6 +10,8 @@ extension Successors {
         var isLastResort = false
         /// Whether the peer has lost an election since it last knew a leader.
         var hasLostElection = false
+        /// Whether the leader of the current term has given way.
+        var hasLeaderGivenWay = false
 
         // The remaining facts apply only to a leader.
 
@@ -25,6 +27,8 @@ extension Successors {
         var hasAlwaysBeenSlow = false
         /// The peer on which the service last worked, if it has since failed only on other peers.
         var fallbackPeer: NodeID?
+        var canVote = true
+        var pause = WorkPause.notPaused
     }
 
     /// What a leader knows about one follower.
@@ -73,10 +77,13 @@ extension Successors {
 
         /// Whether the follower answered recently enough for `links` to be current.
         var isLinkReportRecent = true
-        /// Whether the follower was still answering when a majority last did.
-        var wasLiveAtLastRenewal = true
+        /// Whether the follower answered in the 5 s before a majority last did, or since then.
+        ///
+        /// The time is that long so that a lossy link is not mistaken for a machine that is off.
+        var wasHeardLately = true
         /// Whether the follower's machine has refused a datagram since the follower's latest reply.
         var refusesConnections = false
+        var canVote = true
 
         var hasWholeLog: Bool { missingEntries == 0 }
         var canReceiveLogInTime: Bool { keepsUp || setsThePace }
@@ -101,7 +108,7 @@ extension RaftNode {
     package func rankSuccessors(at now: Instant) -> Successors {
         var own = Successors.OwnFacts(
             id: id, fitness: host.fitness, hasPoorLinks: hasPoorLinks, isLastResort: isLastResort,
-            hasLostElection: failedElections > 0)
+            hasLostElection: failedElections > 0, hasLeaderGivenWay: currentRelease != nil)
         guard let leader = role.leader else { return Successors(of: own, in: membership, timing) }
         own.timeAsLeader = now - leader.electionTime
         own.hasTakenOver = leader.cause == .leadershipTransfer
@@ -110,6 +117,8 @@ extension RaftNode {
         own.isSlowToRenewLease = isSlowToRenewLease(leader, at: now)
         own.hasAlwaysBeenSlow = leader.hasAlwaysBeenSlow
         own.fallbackPeer = host.recentRuns?.fallbackPeer
+        own.canVote = canVoteNow
+        own.pause = host.pause
         let referenceTime = leader.livenessReferenceTime(at: now)
         let lastRenewal = lastQuorumContact(of: leader, at: now)
         let followers = leader.followers.map {
@@ -152,8 +161,10 @@ extension RaftNode {
             isCatchingUp: isCatchingUp(follower, at: now),
             isSteady: follower.steadySince.map { now >= $0 + Self.preemptionDelay } ?? false,
             isLinkReportRecent: follower.isLive(at: now - (follower.roundTrip ?? .zero), timing),
-            wasLiveAtLastRenewal: follower.isLive(at: lastRenewal, timing),
-            refusesConnections: follower.refusesConnections)
+            wasHeardLately: follower.lastAnsweredSendTime.map {
+                lastRenewal < $0 + Timing.longestTimeout
+            } ?? false,
+            refusesConnections: follower.refusesConnections, canVote: follower.canVote)
     }
 
     /// Returns whether a follower is saving entries quickly enough for a leadership transfer to

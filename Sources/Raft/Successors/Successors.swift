@@ -7,7 +7,7 @@
 /// 2. In which order the leader considers them (`comesBefore`).
 /// 3. What each reason for a hand-over requires in addition (`choose(for:)`).
 /// 4. Whether a transfer that a client asks for may go ahead (`refusal` and `blocker`).
-/// 5. Whether a leader that has lost its lease can be replaced (`mayReplaceLeader`).
+/// 5. Whether a leader that has lost its lease gives way (`shouldGiveWay`).
 /// 6. Who goes first in an election, when no leader can choose (`slotDelay` and what follows).
 ///
 /// These criteria affect only how soon the service is back. Safety does not depend on them.
@@ -181,13 +181,25 @@ extension Successors {
     /// turn.
     private func fittest(where isSuitable: (FollowerFacts) -> Bool) -> NodeID? {
         ranked.filter { isSuitable($0) && $0.canReceiveLogInTime }
-            // Poor links are acceptable only if those of the leader are bad too.
-            .filter { !$0.hasPoorLinks || own.isSlowToRenewLease }
+            .filter { !$0.hasPoorLinks || isWorthTryingDespitePoorLinks($0) }
             // A follower that has not replied to this new leader yet may have no failure.
             .filter { $0.fitness.failure == nil || !own.awaitsFirstReplies }
-            .min { $0.fitness.rank < $1.fitness.rank }?.id
+            .min { rankIncludingLinks(of: $0) < rankIncludingLinks(of: $1) }?.id
     }
 
+    /// A service that works over poor links is better than one that fails.
+    ///
+    /// A follower that keeps losing its lease sets `mustNotPreempt` for longer and longer, so that
+    /// it does not pull the leadership back and forth.
+    private func isWorthTryingDespitePoorLinks(_ follower: FollowerFacts) -> Bool {
+        let mayWork = follower.fitness.failure == nil && !follower.fitness.mustNotPreempt
+        return own.isSlowToRenewLease || mayWork && own.fitness.failure != nil
+    }
+
+    /// Poor links rank after all healthy peers with better links, but before any failure.
+    private func rankIncludingLinks(of follower: FollowerFacts) -> Fitness.SuitabilityRank {
+        max(follower.fitness.rank, .healthy(follower.hasPoorLinks ? .warming : .ready))
+    }
 }
 
 // A leader that is handing over has already given up its lease. So if the target fails, any
@@ -240,30 +252,53 @@ extension Successors {
 // MARK: - 5. Giving way
 
 extension Successors {
-    /// Returns whether the other peers may be able to run the service without this leader.
+    /// Returns whether a leader that has lost its lease should step down now.
     ///
-    /// A leader that gives way names no successor. It has bad links and learns little, so silence
-    /// excludes nobody here, and the answer is yes unless there is evidence to the contrary. That
-    /// evidence keeps the leadership from circling. If all links are slow, peer 1 may give way to
-    /// peer 2. But peer 2 knows that its own election was slow, and that no peer beat it. So it
-    /// stays until a follower reports good links.
-    func mayReplaceLeader(thatCanVote canVote: Bool, hasService: Bool) -> Bool {
-        let voters = followers.filter { $0.recentLinks != .poor }
-        let successors = voters.filter(mayRunService)
-        guard !successors.isEmpty, formQuorum(voters) else { return false }
-        let possiblyUp = voters.filter { !$0.refusesConnections }
-        let heard = possiblyUp.filter(\.wasLiveAtLastRenewal)
-        // A leader that cannot vote could not help to elect anybody, if the others turn out to be
-        // too few.
-        guard canVote || formQuorum(heard) else { return false }
-        if successors.contains(where: { $0.recentLinks == .good }) { return true }
-        // A silent follower may be cut off from this leader alone. Finding out costs an election,
-        // which is worthwhile only if a service is waiting for the lease. It is too risky if the
-        // followers that were heard are broken, because they might win, or be unable to vote.
-        let contenders = heard.filter { priority(of: $0) > 0 }
-        let countsOnSilentPeers =
-            hasService && (contenders.isEmpty || contenders.contains(where: mayRunService))
-        return !own.hasAlwaysBeenSlow && formQuorum(countsOnSilentPeers ? possiblyUp : heard)
+    /// It should only if that can help. "Decide whether to give way" in <doc:Algorithm> has the
+    /// reasons for the choices in which the leader cannot know that.
+    func shouldGiveWay(after loss: LeaseLoss) -> Bool {
+        own.pause != .stoppedByOperator && mayReplaceLeader && loss.duration >= patience(with: loss)
+    }
+
+    /// Returns how long the leader may go without a timely renewal before it gives way.
+    private func patience(with loss: LeaseLoss) -> Duration {
+        // A paused leader would not start the service again, so a renewal would be of no use.
+        guard own.pause == .notPaused else { return .zero }
+        let hasUnfailedSuccessor = voters.contains {
+            $0.wasHeardLately && mayRunService($0) && $0.fitness.failure == nil
+        }
+        if own.fitness.failure == nil, !hasUnfailedSuccessor {
+            return timing.electionTimeout.upperBound
+        }
+        // If nothing arrives, the probes at the end of the lease decide before this time is up.
+        return loss.mayBeStall ? timing.leaseDuration + timing.heartbeatPeriod * 2 : .zero
+    }
+
+    /// The followers that may help to elect another leader.
+    private var voters: [FollowerFacts] {
+        followers.filter { $0.canVote && $0.recentLinks != .poor }
+    }
+
+    /// Whether the other peers may be able to run the service without this leader.
+    ///
+    /// A leader that gives way names no successor, because it has bad links and learns little. It
+    /// assumes that the followers reach each other if they were answering until it lost its lease.
+    /// A follower that fell silent earlier is probably switched off, and counts only if another
+    /// one reports that it reaches a majority.
+    ///
+    /// If all links are slow, peer 1 may give way to peer 2. But peer 2 knows that its own election
+    /// was slow, and that no peer beat it. So it stays until a successor reports good links, and
+    /// the leadership does not circle.
+    private var mayReplaceLeader: Bool {
+        let voters = voters
+        guard voters.contains(where: mayRunService), formQuorum(voters) else { return false }
+        let heard = voters.filter { $0.wasHeardLately && !$0.refusesConnections }
+        // The majority that a follower reaches may include the leader.
+        guard own.canVote || formQuorum(heard) else { return false }
+        let connected = voters.filter { $0.recentLinks == .good }
+        if connected.contains(where: mayRunService) { return true }
+        let hasConnectedWitness = connected.contains { !wouldLead($0) }
+        return !own.hasAlwaysBeenSlow && (formQuorum(heard) || hasConnectedWitness)
     }
 
     /// Returns whether a follower would lead, and is not known to be unable to run the service.
@@ -291,13 +326,25 @@ extension Successors {
     /// Returns how long this peer waits before it campaigns to replace `leader`.
     ///
     /// A peer that is warming up or failing lets all healthy peers go first. A peer with poor links
-    /// waits even longer.
+    /// waits even longer. A leader that has given way has poor links, and still goes before the
+    /// peers on which the service has failed.
     func slotDelay(after leader: NodeID?) -> Duration {
-        let slot = Timing.electionSlotInterval * electionRank(of: own.id, after: leader)
-        if own.hasPoorLinks { return slot + timing.heartbeatInterval * 2 }
-        guard own.fitness.rank > .healthy(.cold) else { return slot }
-        return slot + Timing.electionSlotInterval * membership.members.count
+        var delay = Timing.electionSlotInterval * electionRank(of: own.id, after: leader)
+        if own.fitness.rank > .healthy(.cold) {
+            delay += Timing.electionSlotInterval * membership.members.count
+        }
+        if own.hasPoorLinks { delay += timing.heartbeatInterval * 2 }
+        if own.hasLeaderGivenWay, own.fitness.failure != nil {
+            delay += timing.heartbeatInterval * 4
+        }
+        return delay
     }
+
+    /// Whether this peer, once it has won a pre-vote, gives a silent leader a moment to answer.
+    ///
+    /// When a stall of the whole network ends, a voter's grant and the leader's refusal arrive
+    /// together. A peer on which the service has failed must not win that race.
+    var waitsForSilentLeader: Bool { own.fitness.failure != nil }
 
     /// Returns how many members get to start an election before `member` does, once `leader` has
     /// failed.
@@ -320,16 +367,21 @@ extension Successors {
         }
     }
 
-    /// The fitness that this peer reports in its pre-vote requests, in which warming counts as
-    /// cold.
+    /// The fitness that this peer reports in its pre-vote requests.
+    ///
+    /// A service that is warming up counts as cold here. `warming` stands for poor links instead,
+    /// so that they rank before a failure.
     ///
     /// When two peers campaign at once, the less fit one withdraws. Peers that run an earlier
     /// version do not know this rule, so the vote can still be split. After a lost election, this
     /// peer therefore reports the default fitness, and the order of the slots decides alone.
     var advertisedFitness: Fitness {
         guard !own.hasLostElection else { return Fitness() }
-        guard !own.hasPoorLinks else { return Fitness(failure: .init(.network)) }
         guard !own.isLastResort else { return Fitness(failure: .init(.drained)) }
+        if own.hasPoorLinks {
+            return own.fitness.failure == nil
+                ? Fitness(.warming) : Fitness(failure: .init(.network))
+        }
         let isReady = own.fitness.rank == .healthy(.ready)
         return Fitness(isReady ? .ready : .cold, failure: own.fitness.failure)
     }

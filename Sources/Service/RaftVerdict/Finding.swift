@@ -161,6 +161,10 @@ package struct Finding: Hashable, Sendable {
         case catchingUp
         /// A follower declines to lead, because its machine cannot use the floating IP addresses.
         case networkUnfit
+        /// The service fails on the leader, and a follower that might work has poor links.
+        case passedOverForLinks
+        /// The service fails on the leader, and `--on-exit restart` keeps it there.
+        case passedOverForRestart
         /// The health check fails on a follower.
         case checkFails
         /// A follower reports that it cannot start the service.
@@ -295,7 +299,8 @@ extension Finding.Code {
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
             .otherLayout, .checkFails, .removed, .serviceDiffers, .mayNotStart, .hookFailed,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
-            .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot, .unstoppableWork:
+            .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot, .unstoppableWork,
+            .passedOverForLinks, .passedOverForRestart:
             (.warning, false)
         case .notReady, .pathsUntried: (.advice, true)
         case .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape, .unsignedWithoutKeys,

@@ -285,6 +285,16 @@ extension Verdict {
         case .catchingUp: ("\(names) \(are) catching up, with \(detail) to go", "wait")
         case .networkUnfit:
             ("\(names) cannot lead, because \(detail)", "check its network, and its --floating-ip")
+        case .passedOverForLinks:
+            (
+                "the service does not move to \(names), whose links are too slow or lossy for a lease",
+                "repair the network there, or try it anyway with \(transfer)"
+            )
+        case .passedOverForRestart:
+            (
+                "the service does not move to \(names), because --on-exit restart keeps it where it fails",
+                "move it with \(transfer), or change to --on-exit resign"
+            )
         case .checkFails: ("the health check fails on \(names)", log)
         case .cannotStart: ("\(names) cannot start the service (\(detail))", repair)
         case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)

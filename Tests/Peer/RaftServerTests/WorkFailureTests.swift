@@ -19,6 +19,20 @@ import Testing
         #expect(rig.state()?.hasLeaderGivenWay == true)
     }
 
+    @Test("from the second term with bad links on, each one doubles the delay of the failback")
+    func badLinks() {
+        var failures = WorkFailureTracker()
+        func delay(after term: UInt64) -> Duration {
+            let now = Instant.zero + .seconds(100 * term)
+            for _ in 1...2 { failures.recordBadLinks(in: Term(term), at: now) }
+            return max(.zero, failures.unpreferredUntil - now)
+        }
+        #expect([1, 2, 3].map(delay) == [.zero, .seconds(10), .seconds(20)])
+        failures.resetIfHealthy(afterRunOf: .seconds(60))
+        #expect([4, 5].map(delay) == [.zero, .seconds(10)])
+        #expect(failures.backoffEnd == .zero)
+    }
+
     @Test(
         "a peer resets its failure count if it regains leadership from a peer whose work did not fail",
         arguments: [true, false])

@@ -25,6 +25,22 @@ struct AdviceTests {
         #expect(remedy(.failedBefore, view)?.hasSuffix("raftctl rehearse 3") == true)
     }
 
+    @Test(
+        "while the service fails, a follower that is passed over is named with the reason",
+        arguments: zip(
+            CommandReport.PassOverReason.allCases,
+            [Finding.Code.passedOverForLinks, .passedOverForRestart]))
+    func passedOver(reason: CommandReport.PassOverReason, code: Finding.Code) throws {
+        for isFailing in [false, true] {
+            let view = try servingView {
+                if isFailing { $0[0].command = failed }
+                $0[2].command?.passOverReason = reason
+            }
+            #expect(
+                remedy(code, view)?.contains("raftctl transfer --to 3") == (isFailing ? true : nil))
+        }
+    }
+
     @Test("if the leader's reply omits the unit, a peer with the same service names it")
     func unitName() throws {
         for (digest, name) in [("same", "nginx"), ("other", "demo")] {

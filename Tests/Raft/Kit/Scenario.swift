@@ -42,6 +42,9 @@ struct Scenario {
     /// What the peer reported about its links in its last AppendEntries reply.
     private(set) var reportedLinks: LinkRating?
 
+    /// Whether the peer said in that reply that it could vote.
+    private(set) var reportedCanVote: Bool?
+
     /// The time at which the peer starts.
     static let start = Instant(microseconds: 10_000_000)
 
@@ -182,6 +185,7 @@ struct Scenario {
         case .appendEntriesReply(let reply):
             reportedMatch = reply.match
             reportedLinks = reply.links
+            reportedCanVote = reply.canVote
             return .appended(
                 reply.isSuccess, reply.term, conflict: reply.conflict, isWilling: reply.isWilling)
         default: return message

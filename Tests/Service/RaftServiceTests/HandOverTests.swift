@@ -113,23 +113,6 @@ struct HandOverTests {
     }
 
     @Test(
-        "a leader whose service ended for lack of a lease gives way, even if a late reply has come",
-        arguments: [false, true])
-    func givesWay(hasCleanupFailed: Bool) {
-        var rig = leader()
-        rig.links = .unknown
-        rig.leadOn(for: .milliseconds(300))
-        rig.run(for: .milliseconds(280)) { _ in }
-        rig.leadOn(for: .milliseconds(110))
-        #expect(rig.server.node.isLeader)
-        if hasCleanupFailed { rig.take(.prepared(commandProblem: nil, cleanupProblem: "failed")) }
-        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .lease))))
-        #expect(
-            rig.server.node.currentRelease
-                == LeaseRelease(leader: NodeID(1), lease: hasCleanupFailed ? nil : .zero))
-    }
-
-    @Test(
         "a drained leader keeps leading and running its service while no follower is willing to lead"
     )
     func nobodyElse() {

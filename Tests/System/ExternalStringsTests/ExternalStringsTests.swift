@@ -145,7 +145,7 @@ private let pinnedStrings: [Strings] = [
             "elections lost or split", "terms", "leadership transfers begun", "commands started",
             "orders of dead leaders", "commands ended by a check", "good verdicts",
             "other verdicts", "losses survived after a good verdict",
-                "ms lost to combined faults", "ms lost without giving way",
+            "ms lost to combined faults", "ms lost without giving way",
         ]),
     Strings(
         LeadershipTrial.self,
@@ -177,11 +177,13 @@ private let pinnedStrings: [Strings] = [
             "pathCut",
             "clusterExists", "memberHeard", "waitsToJoin", "removed", "membersChanging",
             "needsRestart", "otherLayout", "serviceDiffers", "noVote", "catchingUp", "networkUnfit",
+            "passedOverForLinks", "passedOverForRestart",
             "checkFails", "cannotStart", "failedBefore", "mayNotStart", "hookFailed", "unchecked",
             "interrupted", "successorsDrained", "drained", "noSpare", "storeFilling", "sharedHost",
             "notReady", "pathsUntried", "lastUpgrade", "mixedBootstrap", "mixedStandbys",
             "mayEscape", "unsignedWithoutKeys", "evenNumber", "singlePeer",
         ]),
+    Strings(CommandReport.PassOverReason.self, ["links", "restart"]),
     Strings(CommandReport.StandbyState.self, ["warming", "ready", "answered"]),
     Strings(
         CommandReport.State.self,

@@ -118,6 +118,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
         if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
         attempts?.updateReportedState(work, peer.node, at: now)
+        attempts?.failures.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }

@@ -4,7 +4,7 @@ internal import RaftWire
 /// Tracks the runs of the leader's work in a `RaftPeer`, and reports them to clients in the same
 /// form as the runs of a service.
 struct LeaderWorkAttempts: Hashable, Sendable {
-    private(set) var failures = WorkFailureTracker()
+    var failures = WorkFailureTracker()
     private(set) var healthTracker = ServiceHealthTracker(hasCheck: false)
     private var report = CommandReport(state: .idle, timeInState: .zero)
     private var stateStartTime: Instant

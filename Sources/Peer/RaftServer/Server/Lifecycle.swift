@@ -145,6 +145,7 @@ extension RaftServer {
         guard let term = endedInterruption else { return }
         if node.isLeader { stepNode(afterInterruptionIn: term, &step) }
         interruptedTerm = nil
+        lastTermWithBadLinks = max(lastTermWithBadLinks, term)
     }
 
     /// Plans a hand-over if another peer would be a better leader.

@@ -95,13 +95,21 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The caller must keep this value up to date, because a hand-over waits for the work to end.
     package var workState = WorkState.ended
 
+    /// What `raftctl pause` means for the work, which the caller must keep up to date too.
+    package var workPause = WorkPause.notPaused
+
     /// Whether the work may have left something running, because its clean-up has failed.
+    ///
+    /// A clean-up that the end of the lease has cut off does not count.
     package var hasFailedCleanup = false
 
     /// The term in which the work has been told to stop, because the lease was not renewed in time.
     ///
     /// The caller sets this value, and the server clears it when the work has ended.
     package var interruptedTerm: Term?
+
+    /// The latest term in which this peer's links have cost its work the lease, or were likely to.
+    package internal(set) var lastTermWithBadLinks = Term.zero
 
     /// The state machine as the only element of an array, or an empty array if the server has none.
     ///
@@ -388,6 +396,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         applyCommitted(promises, &step)
         recordObservations(output.observations, after: cause, &step)
         endPauseIfAnotherPeerLeads(&step)
+        if node.isTakingOverDespitePoorLinks { lastTermWithBadLinks = node.durable.term }
         return output.proposal
     }
 
@@ -395,9 +404,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     private mutating func reportWorkAndDiskToNode(at now: Instant) {
         if settings.reportsWork { node.report(.work(workStatus)) }
         node.report(.leaseUsage(workState == .stuck ? .unbounded : .until(reportedLeaseEnd)))
+        node.report(.pause(workPause))
         node.report(.preemption(isOn: settings.isPreempting))
         let writeDuration = now - (diskHealth.writeStartTime ?? now)
         node.report(.flush(isSlow: writeDuration > node.timing.heartbeatInterval))
+        node.report(.disk(isHung: diskHealth.isHung))
     }
 }
 

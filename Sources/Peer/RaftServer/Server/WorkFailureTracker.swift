@@ -33,6 +33,12 @@ package struct WorkFailureTracker: Hashable, Sendable {
     /// minute.
     private var nextPreemptionDelay = WorkFailureTracker.preemptionDelayRange.lowerBound
 
+    /// The latest term that was passed to `recordBadLinks(in:at:)`.
+    private var lastTermWithBadLinks = Term.zero
+
+    /// Whether this peer has had bad links since its last run of a minute.
+    private var hasHadBadLinks = false
+
     /// When the streak of failures was last extended.
     ///
     /// The value is `nil` if there is no streak that could expire.
@@ -135,9 +141,27 @@ package struct WorkFailureTracker: Hashable, Sendable {
         backoffEnd = now + nextBackoff
         if handsOver { avoidPreempting(until: now + nextPreemptionDelay) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
-        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelayRange.upperBound)
+        doublePreemptionDelay()
         streakUpdateTime = now
         handOvers = HandOverTracker()
+    }
+
+    /// Delays this peer's return to the leadership if its links keep costing it the lease.
+    ///
+    /// Call this in every step with `RaftServer.lastTermWithBadLinks`. The first such term counts as
+    /// an accident. Each further one doubles the delay, but is no failure and delays no restart.
+    package mutating func recordBadLinks(in term: Term, at now: Instant) {
+        guard term > lastTermWithBadLinks else { return }
+        lastTermWithBadLinks = term
+        if hasHadBadLinks {
+            avoidPreempting(until: now + nextPreemptionDelay)
+            doublePreemptionDelay()
+        }
+        hasHadBadLinks = true
+    }
+
+    private mutating func doublePreemptionDelay() {
+        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelayRange.upperBound)
     }
 
     package mutating func avoidPreempting(until end: Instant) {
@@ -152,5 +176,6 @@ package struct WorkFailureTracker: Hashable, Sendable {
     private mutating func resetBackoff() {
         nextBackoff = Self.backoffRange.lowerBound
         nextPreemptionDelay = Self.preemptionDelayRange.lowerBound
+        hasHadBadLinks = false
     }
 }

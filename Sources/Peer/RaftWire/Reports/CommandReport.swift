@@ -39,6 +39,14 @@ package struct CommandReport: Hashable, Sendable {
         case answered
     }
 
+    /// Why the service does not move from the leader, where it fails, to a follower that may work.
+    package enum PassOverReason: String, Hashable, Sendable, CaseIterable {
+        /// The follower cannot reach a majority well enough to hold a lease.
+        case poorLinks = "links"
+        /// `--on-exit restart` keeps a failing service where it is.
+        case restartPolicy = "restart"
+    }
+
     package var state: State
 
     /// Whether the service works on this peer, and whether the peer could take it over.
@@ -181,6 +189,10 @@ package struct CommandReport: Hashable, Sendable {
     /// the service is not failing, or if the peer does not report a reason.
     package var failing: Fitness.FailureReason?
 
+    /// Why this follower does not get the service, or `nil` if the service has not just failed on the
+    /// leader, or if the peer knows of no such reason.
+    package var passOverReason: PassOverReason?
+
     /// Returns a short description of a list of addresses.
     ///
     /// Two peers with the same addresses get the same description, whatever the order.
@@ -237,6 +249,7 @@ extension CommandReport: WireObject {
         isUnfit = try fields.flagIfPresent("unfit")
         failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
+        passOverReason = try fields.textIfPresent("passedOver").flatMap(PassOverReason.init)
         reportedHealth =
             try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
     }
@@ -270,6 +283,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(isUnfit, "unfit")
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")
+        fields.writeIfPresent(passOverReason?.rawValue, "passedOver")
         if let reportedHealth { try fields.write(reportedHealth, "health") }
     }
 }

@@ -62,7 +62,7 @@ struct GivingWayComparison {
 
     /// Whether the leader has lasting bad links, and cannot know that a spare is broken.
     ///
-    /// "Give way without a lease" in the manual of the algorithm explains why it gives way.
+    /// `Algorithm.md` explains why it gives way nevertheless.
     private var isUnavoidableLoss: Bool {
         guard let damage = faults.damage?.kind else { return false }
         if case .lossy(let percent) = damage, percent <= 50 { return false }

@@ -32,8 +32,8 @@ extension SimulatedOperator {
 
     /// Plays the faults of the network, and returns for how many microseconds the clients suffer.
     ///
-    /// That is the time without a working service. During maintenance, it is instead the time for
-    /// which the service runs, because the operator has stopped it on purpose.
+    /// That is the time without a working service. During maintenance, the operator has stopped
+    /// the service on purpose, so any start spoils the whole time.
     mutating func play(_ faults: FaultCombination) -> Int64 {
         let isPaused = faults.isInMaintenance && pauseLeaderAndStopUnit()
         if let stall = faults.stall { inject(stall.kind, for: stall.duration) }
@@ -50,7 +50,7 @@ extension SimulatedOperator {
             cluster.runNextAction(orAdvanceTo: end)
             if isHarmful { harm += now - before }
         }
-        return harm
+        return isPaused && harm > 0 ? Self.watchedTime : harm
     }
 
     /// Heals the links, and checks that the service ends up on a machine where it works.

@@ -39,6 +39,9 @@ extension RaftNode {
         let grantsMayChange = follower.failureDetector.isInGracePeriod(at: step.now)
         role.follower?.preVote?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
+        if campaign.isDelayed, campaign.electionResult(in: membership) == .won {
+            return startElectionIfPreVoteWon(&step)
+        }
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
         request.fitness = rankSuccessors(at: step.now).advertisedFitness
@@ -98,7 +101,20 @@ extension RaftNode {
             role.follower?.preVote?.discardGrant(peer)
         }
         role.follower?.preVote?.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
-        startElectionIfPreVoteWon(&step)
+        if preVote.cause == .silent, rankSuccessors(at: step.now).waitsForSilentLeader {
+            delayElectionIfPreVoteWon(by: step.now - sendTime + Timing.electionSlotInterval, &step)
+        } else {
+            startElectionIfPreVoteWon(&step)
+        }
+    }
+
+    /// Starts the election only after `delay`, in place of the next round of requests.
+    private mutating func delayElectionIfPreVoteWon(by delay: Duration, _ step: inout Step) {
+        guard let preVote = role.follower?.preVote, !preVote.isDelayed,
+            preVote.electionResult(in: membership) == .won
+        else { return }
+        role.follower?.preVote?.isDelayed = true
+        role.follower?.preVote?.requests.nextSendTime = step.now + delay
     }
 
     /// Starts the real election if a majority has granted the pre-vote.

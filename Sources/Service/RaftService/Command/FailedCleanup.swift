@@ -16,6 +16,11 @@ struct FailedCleanup: Hashable, Sendable {
     /// A description of how the last attempt failed, such as `took too long`.
     var problem: String
 
+    /// Whether the only failure so far is that the end of the lease has cut the clean-up off.
+    ///
+    /// The next leader then waits only for the end of that lease, as it does after a clean cut.
+    var wasOnlyCutOff = false
+
     private var retryState: RetryState
     private var backoff = WorkFailureTracker.backoffRange.lowerBound
 
@@ -129,6 +134,18 @@ extension LeaderCommand {
         failedCleanup =
             failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: step.now)
         failedCleanup?.problem = problem
+        failedCleanup?.wasOnlyCutOff = false
+    }
+
+    /// Records a failure of the clean-up that the guard has reported.
+    mutating func handleCleanupFailure(_ failure: TaskFailure, _ step: inout ServiceStep) {
+        let isFirstFailure = failedCleanup == nil
+        recordCleanupFailure(LogLine.describe(failure), &step)
+        guard isFirstFailure, failure == .tookTooLong, interruptedTerm(at: step.now) != nil,
+            !mayHaveLeftWorkRunning
+        else { return }
+        failedCleanup?.wasOnlyCutOff = true
+        keepLeaseInUse()
     }
 
     /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.

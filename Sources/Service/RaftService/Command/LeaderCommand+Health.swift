@@ -54,6 +54,17 @@ extension LeaderCommand {
         return nil
     }
 
+    /// Returns why the service, which has failed on the leader, does not move to this follower.
+    ///
+    /// The result is `nil` if this peer has a failure of its own, which clients already see.
+    func passOverReason(given node: RaftNode) -> CommandReport.PassOverReason? {
+        guard let leader = node.leader, leader != node.id, node.host.fitness.failure == nil,
+            node.host.recentRuns?.failedPeers.last == leader
+        else { return nil }
+        if settings.exitPolicy == .restart { return .restartPolicy }
+        return node.hasPoorLinks ? .poorLinks : nil
+    }
+
     /// Tells the `healthTracker` how the current run is doing.
     mutating func advanceTrial(at now: Instant) {
         guard let run, run.isLeaseConfirmed, now < run.leaseUntil else { return }

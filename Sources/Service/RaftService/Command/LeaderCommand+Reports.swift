@@ -55,7 +55,7 @@ extension LeaderCommand {
         case .checked(let result) where settings.checkScope == .all:
             handleMachineHealthResult(result, &step)
         case .checked(let result): handleHealthCheckResult(result, &step)
-        case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &step)
+        case .cleanupFailed(let failure): handleCleanupFailure(failure, &step)
         case .cleanupRetryEnded(let hasSucceeded):
             finishCleanupRetry(hasSucceeded: hasSucceeded, &step)
         }
@@ -63,10 +63,13 @@ extension LeaderCommand {
     }
 
     /// Makes the next leader wait out the current run's lease.
-    private mutating func keepLeaseInUse() {
+    mutating func keepLeaseInUse() {
         guard let run, !run.isStandby else { return }
         leaseInUseUntil = run.leaseUntil
     }
+
+    /// Whether the guard has reported that a part of the current run may have survived its kill.
+    var mayHaveLeftWorkRunning: Bool { run.map { leaseInUseUntil > $0.startOrderTime } ?? false }
 
     /// Handles the exit of the guard process, which also ends the service.
     ///
@@ -215,6 +218,7 @@ extension LeaderCommand {
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ step: inout ServiceStep
     ) -> CommandExitTracker.FailureReaction? {
         guard let run else { return nil }
+        hasLastRunEndedWhileActive = run.stage != .starting
         if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.recordInterruption(of: run) }
         healthTracker.handle(healthEvent(for: end, of: run, at: step.now), at: step.now)
         let next = exitTracker.recordEndOfRun(run, end, run.isStandby ? .restart : policy, &step)

@@ -94,6 +94,8 @@ struct LeaderCommand: Hashable, Sendable {
     var startDoubts = StartDoubtTracker()
     /// Whether the operator has paused this peer's management of the service with `raftctl pause`.
     var isPaused = false
+    /// Whether the service's units were active when the last run began to end.
+    var hasLastRunEndedWhileActive = false
     /// Whether the current guard process has been ordered to pause.
     var isGuardPaused = false
     /// Whether the guard process was told that a passing health check must not end the start-up
@@ -168,6 +170,15 @@ struct LeaderCommand: Hashable, Sendable {
         }
         if let run, !run.isStuck { return .running }
         return isStuck ? .stuck : .ended
+    }
+
+    /// What `raftctl pause` means for the service.
+    ///
+    /// Only units are left to the operator. A unit that the operator stops goes back to starting.
+    var workPause: WorkPause {
+        guard isPaused, settings.plan.service == .units else { return .notPaused }
+        let isActive = run.map { $0.stage != .starting } ?? hasLastRunEndedWhileActive
+        return isActive ? .leftRunning : .stoppedByOperator
     }
 
     /// Returns the term of the current run, if its lease has not been renewed before the guard asks
@@ -401,6 +412,7 @@ extension LeaderCommand {
             report.reason = "\(failure)"
         }
         report.failing = node.host.fitness.reason
+        report.passOverReason = passOverReason(given: node)
         // A unit that is still executing its `ExecStop=` may overlap with the service on the next
         // leader.
         if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {

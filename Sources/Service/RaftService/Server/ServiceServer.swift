@@ -122,6 +122,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
+        command?.exitTracker.failures.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
@@ -215,7 +216,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.advanceStartDoubts()
         peer.workState = command?.work ?? .ended
         peer.keepLeaseInUse(until: command?.leaseInUseUntil ?? .zero)
-        peer.hasFailedCleanup = command?.failedCleanup != nil
+        peer.hasFailedCleanup = command?.failedCleanup?.wasOnlyCutOff == false
+        peer.workPause = command?.workPause ?? .notPaused
         peer.fitness = fitness(at: step.now)
         if let health = command?.healthTracker.health { peer.recordRuns(of: health) }
         guard !step.peer.leaderChanges.isEmpty else { return }

@@ -31,7 +31,7 @@ extension ClusterView {
                 return peer.command?.startError
             },
             makeFindings(.mayNotStart, groupedBy: { mayLead($0) ? $0.command?.startDoubt : nil }),
-            earlierFailureFindings, stateMachineFindings,
+            earlierFailureFindings, passedOverFindings, stateMachineFindings,
             makeFindings(
                 .interrupted,
                 groupedBy: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
@@ -103,6 +103,16 @@ extension ClusterView {
             // A blocker has a finding of its own.
             return health.failure != nil && health.blocker == nil
         }
+    }
+
+    /// The findings that say why a failing service does not move to a follower that might work.
+    private var passedOverFindings: [Finding] {
+        guard leaderServiceFindings.contains(where: { $0.code == .serviceFails }) else { return [] }
+        func isPassedOver(for reason: CommandReport.PassOverReason) -> (StateReport) -> Bool {
+            { $0.isWillingToLead && $0.command?.passOverReason == reason }
+        }
+        return makeFindings(.passedOverForLinks, where: isPassedOver(for: .poorLinks))
+            + makeFindings(.passedOverForRestart, where: isPassedOver(for: .restartPolicy))
     }
 
     /// The findings about state machines that are blocked, are behind, or cannot take a snapshot.
