@@ -149,7 +149,9 @@ extension RaftNode {
             host.isPreempting && follower.steadySince != nil
             && membership.priority(of: peer) > membership.priority(of: id)
         let mayRelieveCaretaker = leader.isCaretaker && !wantsToLead && follower.isWilling
-        let mayGiveWay = leader.renewals.isInterrupted || isSlowToRenewLease(leader, at: step.now)
+        // With a short timeout, a renewal becomes late between two heartbeats, so look ahead.
+        let soon = step.now + timing.heartbeatPeriod.half
+        let mayGiveWay = leader.renewals.isInterrupted || isSlowToRenewLease(leader, at: soon)
         guard mayPreempt || mayRelieveCaretaker || mayGiveWay else { return }
         var probe = Probe(term: durable.term)
         probe.requestsLinkCheck = true

@@ -43,7 +43,8 @@ struct ExplorerBugTests {
                 node.role = .leader(
                     Leader(
                         electionTime: now, cause: .leadershipTransfer, leaseFreeFrom: now,
-                        followers: node.others.map { Progress(of: $0, oneOf: 2, after: .zero) }))
+                        followers: node.others.map { Progress(of: $0, oneOf: 2, after: .zero) },
+                        renewals: LeaseRenewals(electedAt: .zero)))
             }
             return Explorer.NodeImplementation.shipped.handle(&node, event, now)
         })
