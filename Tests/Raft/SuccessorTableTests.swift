@@ -140,8 +140,8 @@ struct SuccessorTableTests {
             isChosen: true),
         Choice(.failedRun, "poor links", own: failing, Facts(id: 1, links: .poor), isChosen: true),
         Choice(
-            .failedRun, "poor links and a failure", own: failing,
-            Facts(id: 1, fitness: failed(in: 4), links: .poor), isChosen: false),
+            .failedRun, "poor links and an older failure", own: failing,
+            Facts(id: 1, fitness: failed(in: 4), links: .poor), isChosen: true),
         Choice(
             .failedRun, "keeps losing its lease", own: failing,
             Facts(id: 1, fitness: backingOff, links: .poor), isChosen: false),
@@ -308,7 +308,11 @@ struct SuccessorTableTests {
             testDescription: "failed on the only spare that is not off",
             first: Facts(id: 1, fitness: failed(), links: .good), second: gone, givesWay: false),
         GivingWay(
-            testDescription: "stopped by the operator", own: Own(id: 0, pause: .stoppedByOperator),
+            testDescription: "failed on the only spare that has not died",
+            first: Facts(id: 1, fitness: failed(), links: .good),
+            second: Facts(id: 2, refusesConnections: true), givesWay: false),
+        GivingWay(
+            testDescription: "stopped by the operator", own: Own(id: 0, pause: .leftStopped),
             givesWay: false),
         GivingWay(
             testDescription: "paused while running", own: Own(id: 0, pause: .leftRunning),
@@ -339,7 +343,7 @@ struct SuccessorTableTests {
         #expect(delay(Own(id: 2, fitness: Fitness(.warming))) == 30)
         #expect(delay(Own(id: 2, hasPoorLinks: true)) == 200)
         #expect(delay(Own(id: 2, fitness: failed())) == 30)
-        #expect(delay(Own(id: 2, fitness: failed(), hasLeaderGivenWay: true)) == 430)
+        #expect(delay(Own(id: 2, fitness: failed(), isTermReleased: true)) == 430)
     }
 
     @Test("of two rivals, the fitter one goes first, and otherwise the one with the earlier slot")

@@ -47,8 +47,8 @@ package enum WorkPause: Hashable, Sendable {
     case notPaused
     /// The work is meant to run, but this leader would not start it again.
     case leftRunning
-    /// The operator has stopped the work, so it must start nowhere.
-    case stoppedByOperator
+    /// The work is not running, usually because the operator has stopped it, and must start nowhere.
+    case leftStopped
 }
 
 /// The time until which a client or the service may still rely on this leader's lease.

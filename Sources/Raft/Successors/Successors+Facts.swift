@@ -11,7 +11,7 @@ extension Successors {
         /// Whether the peer has lost an election since it last knew a leader.
         var hasLostElection = false
         /// Whether the leader of the current term has given way.
-        var hasLeaderGivenWay = false
+        var isTermReleased = false
 
         // The remaining facts apply only to a leader.
 
@@ -87,6 +87,7 @@ extension Successors {
 
         var hasWholeLog: Bool { missingEntries == 0 }
         var canReceiveLogInTime: Bool { keepsUp || setsThePace }
+        var seemsUp: Bool { wasHeardLately && !refusesConnections }
         var hasPoorLinks: Bool { links == .poor }
         var hasTrustedLinks: Bool { links == .good || links == nil }
         var recentLinks: LinkRating? { isLinkReportRecent ? links : nil }
@@ -108,7 +109,7 @@ extension RaftNode {
     package func rankSuccessors(at now: Instant) -> Successors {
         var own = Successors.OwnFacts(
             id: id, fitness: host.fitness, hasPoorLinks: hasPoorLinks, isLastResort: isLastResort,
-            hasLostElection: failedElections > 0, hasLeaderGivenWay: currentRelease != nil)
+            hasLostElection: failedElections > 0, isTermReleased: currentRelease != nil)
         guard let leader = role.leader else { return Successors(of: own, in: membership, timing) }
         own.timeAsLeader = now - leader.electionTime
         own.hasTakenOver = leader.cause == .leadershipTransfer

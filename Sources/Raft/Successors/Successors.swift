@@ -187,13 +187,12 @@ extension Successors {
             .min { rankIncludingLinks(of: $0) < rankIncludingLinks(of: $1) }?.id
     }
 
-    /// A service that works over poor links is better than one that fails.
+    /// A service that may work over poor links is better than one that fails.
     ///
     /// A follower that keeps losing its lease sets `mustNotPreempt` for longer and longer, so that
     /// it does not pull the leadership back and forth.
     private func isWorthTryingDespitePoorLinks(_ follower: FollowerFacts) -> Bool {
-        let mayWork = follower.fitness.failure == nil && !follower.fitness.mustNotPreempt
-        return own.isSlowToRenewLease || mayWork && own.fitness.failure != nil
+        own.isSlowToRenewLease || own.fitness.failure != nil && !follower.fitness.mustNotPreempt
     }
 
     /// Poor links rank after all healthy peers with better links, but before any failure.
@@ -257,7 +256,7 @@ extension Successors {
     /// It should only if that can help. "Decide whether to give way" in <doc:Algorithm> has the
     /// reasons for the choices in which the leader cannot know that.
     func shouldGiveWay(after loss: LeaseLoss) -> Bool {
-        own.pause != .stoppedByOperator && mayReplaceLeader && loss.duration >= patience(with: loss)
+        own.pause != .leftStopped && mayReplaceLeader && loss.duration >= patience(with: loss)
     }
 
     /// Returns how long the leader may go without a timely renewal before it gives way.
@@ -265,7 +264,7 @@ extension Successors {
         // A paused leader would not start the service again, so a renewal would be of no use.
         guard own.pause == .notPaused else { return .zero }
         let hasUnfailedSuccessor = voters.contains {
-            $0.wasHeardLately && mayRunService($0) && $0.fitness.failure == nil
+            $0.seemsUp && mayRunService($0) && $0.fitness.failure == nil
         }
         if own.fitness.failure == nil, !hasUnfailedSuccessor {
             return timing.electionTimeout.upperBound
@@ -292,13 +291,13 @@ extension Successors {
     private var mayReplaceLeader: Bool {
         let voters = voters
         guard voters.contains(where: mayRunService), formQuorum(voters) else { return false }
-        let heard = voters.filter { $0.wasHeardLately && !$0.refusesConnections }
+        let heard = voters.filter(\.seemsUp)
         // The majority that a follower reaches may include the leader.
         guard own.canVote || formQuorum(heard) else { return false }
         let connected = voters.filter { $0.recentLinks == .good }
         if connected.contains(where: mayRunService) { return true }
-        let hasConnectedWitness = connected.contains { !wouldLead($0) }
-        return !own.hasAlwaysBeenSlow && (formQuorum(heard) || hasConnectedWitness)
+        let hasConnectedVoter = connected.contains { !wouldLead($0) }
+        return !own.hasAlwaysBeenSlow && (formQuorum(heard) || hasConnectedVoter)
     }
 
     /// Returns whether a follower would lead, and is not known to be unable to run the service.
@@ -334,7 +333,7 @@ extension Successors {
             delay += Timing.electionSlotInterval * membership.members.count
         }
         if own.hasPoorLinks { delay += timing.heartbeatInterval * 2 }
-        if own.hasLeaderGivenWay, own.fitness.failure != nil {
+        if own.isTermReleased, own.fitness.failure != nil {
             delay += timing.heartbeatInterval * 4
         }
         return delay

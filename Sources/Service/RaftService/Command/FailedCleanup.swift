@@ -142,7 +142,7 @@ extension LeaderCommand {
         let isFirstFailure = failedCleanup == nil
         recordCleanupFailure(LogLine.describe(failure), &step)
         guard isFirstFailure, failure == .tookTooLong, interruptedTerm(at: step.now) != nil,
-            !mayHaveLeftWorkRunning
+            !isLeaseKeptInUse
         else { return }
         failedCleanup?.wasOnlyCutOff = true
         keepLeaseInUse()

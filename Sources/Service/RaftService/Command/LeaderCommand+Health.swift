@@ -160,7 +160,7 @@ extension ServiceServer {
     /// Returns how much longer this peer must wait before it may take over from a leader with a
     /// lower priority.
     ///
-    /// The result is zero unless the service has recently failed here.
+    /// The result is zero unless the service has recently failed here, or keeps losing its lease.
     package func remainingPreemptionDelay(at now: Instant) -> Duration {
         max(.zero, (command?.exitTracker.failures.unpreferredUntil ?? .zero) - now)
     }

@@ -68,8 +68,8 @@ extension LeaderCommand {
         leaseInUseUntil = run.leaseUntil
     }
 
-    /// Whether the guard has reported that a part of the current run may have survived its kill.
-    var mayHaveLeftWorkRunning: Bool { run.map { leaseInUseUntil > $0.startOrderTime } ?? false }
+    /// Whether the current run's lease is kept in use, as when a part of it has survived its kill.
+    var isLeaseKeptInUse: Bool { run.map { leaseInUseUntil > $0.startOrderTime } ?? false }
 
     /// Handles the exit of the guard process, which also ends the service.
     ///

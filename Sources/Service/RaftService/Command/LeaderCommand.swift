@@ -178,7 +178,7 @@ struct LeaderCommand: Hashable, Sendable {
     var workPause: WorkPause {
         guard isPaused, settings.plan.service == .units else { return .notPaused }
         let isActive = run.map { $0.stage != .starting } ?? hasLastRunEndedWhileActive
-        return isActive ? .leftRunning : .stoppedByOperator
+        return isActive ? .leftRunning : .leftStopped
     }
 
     /// Returns the term of the current run, if its lease has not been renewed before the guard asks
