@@ -92,6 +92,26 @@ struct ServiceHealthTests {
         return rig
     }
 
+    @Test(
+        "after an exit, a peer does not look untried even in its first reply",
+        arguments: [2, 1] as [UInt64])
+    func firstReplyAfterExit(failedPeer: UInt64) {
+        var rig = Rig.withService(.exit)
+        rig.prepareWork()
+        var heartbeat = AppendEntries(
+            term: Term(6), leader: NodeID(3), previous: .zero, commit: .zero)
+        heartbeat.recentRuns = RecentRuns(failedPeers: [NodeID(failedPeer)])
+        rig.hear(.appendEntries(heartbeat), from: 3)
+        let reasons = rig.sent.compactMap {
+            if case .appendEntriesReply(let reply) = $0.message {
+                reply.fitness.reason
+            } else {
+                nil
+            }
+        }
+        #expect(reasons == (failedPeer == 1 ? [.run] : []))
+    }
+
     @Test("a new leader reports the failures of other machines until its own run is proven")
     func inheritedFailures() {
         var rig = successor(after: RecentRuns(failedPeers: [NodeID(3), NodeID(2)]))

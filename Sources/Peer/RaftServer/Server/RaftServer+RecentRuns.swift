@@ -36,6 +36,15 @@ extension RaftServer {
         return hasWorkedElsewhere || !runs.failedPeers.isEmpty ? runs : nil
     }
 
+    /// Whether the previous process may have exited after a failed run, as far as this one knows.
+    ///
+    /// A peer may have to answer its leader before the other peers have reminded it of that failure.
+    /// If it looked untried in that reply, it would get the service back ahead of its turn.
+    var mayHaveExitedAfterFailure: Bool {
+        guard settings.exitsAfterFailedRun, let runs = node.host.recentRuns else { return false }
+        return runs == RecentRuns() || runs.failedPeers.contains(node.id)
+    }
+
     /// Adopts what the current leader says about the recent runs.
     mutating func adoptRecentRuns(from message: Message) {
         // A witness without a service may lead for a moment, and has to pass the value on.

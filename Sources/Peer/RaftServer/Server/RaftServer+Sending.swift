@@ -92,11 +92,14 @@ extension RaftServer {
         case .timeoutNow(var request) where !request.isLeaderDead:
             request.recentRuns = recentRunsToSend
             return .timeoutNow(request)
-        case .appendEntriesReply(var reply) where diskHealth.isFull:
+        case .appendEntriesReply(var reply):
             // A peer with a full disk claims a recent failure. Otherwise a leader might stop a
             // working service to hand over to a machine that cannot save the service's last
             // changes.
-            reply.hasFailedLately = true
+            if diskHealth.isFull { reply.hasFailedLately = true }
+            if reply.fitness.failure == nil, mayHaveExitedAfterFailure {
+                reply.fitness.failure = .init(.run, in: reply.term)
+            }
             return .appendEntriesReply(reply)
         default: return message
         }

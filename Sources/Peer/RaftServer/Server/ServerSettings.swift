@@ -90,6 +90,9 @@ package struct ServerSettings: Hashable, Sendable {
 
     package var datagramBytes = Limits.datagramBytes
 
+    /// Whether a failed run makes this process exit, so that only the other peers remember it.
+    package var exitsAfterFailedRun = false
+
     /// Whether to record the Raft node before and after each of its steps, so that the simulator
     /// can check them.
     ///

@@ -43,3 +43,10 @@ package struct CommandSettings: Hashable, Sendable {
         self.plan = plan
     }
 }
+
+extension CommandSettings {
+    /// Whether a failed run makes `raftd` exit, which erases what it knows about that failure.
+    ///
+    /// Under `--check-on all`, the check shows the failure again after the restart.
+    var exitsAfterFailedRun: Bool { exitPolicy == .exit && checkScope == .leader }
+}

@@ -104,7 +104,7 @@ extension LeaderCommand {
     /// Otherwise this peer would look untried after each restart. Peers 1 and 2 could then pass a
     /// broken service back and forth, and peer 3 would never get its turn.
     mutating func restoreFailureAfterExit(_ node: RaftNode, at now: Instant) {
-        guard settings.exitPolicy == .exit, settings.checkScope == .leader, !node.isLeader,
+        guard settings.exitsAfterFailedRun, !node.isLeader,
             !hasFailure, healthTracker.health.failedRuns == 0,
             node.host.recentRuns?.failedPeers.contains(node.id) == true
         else { return }

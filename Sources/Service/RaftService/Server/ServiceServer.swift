@@ -61,6 +61,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
         settings.hasCommand = command != nil
+        settings.exitsAfterFailedRun = command?.exitsAfterFailedRun ?? false
         settings.usesFencingTokens = command != nil || hasHook
         peer = RaftServer(
             settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
