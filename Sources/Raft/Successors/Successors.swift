@@ -256,11 +256,11 @@ extension Successors {
     /// It should only if that can help. "Decide whether to give way" in <doc:Algorithm> has the
     /// reasons for the choices in which the leader cannot know that.
     func shouldGiveWay(after loss: LeaseLoss) -> Bool {
-        own.pause != .leftStopped && mayReplaceLeader && loss.duration >= patience(with: loss)
+        own.pause != .leftStopped && mayReplaceLeader && loss.duration >= timeout(after: loss)
     }
 
     /// Returns how long the leader may go without a timely renewal before it gives way.
-    private func patience(with loss: LeaseLoss) -> Duration {
+    private func timeout(after loss: LeaseLoss) -> Duration {
         // A paused leader would not start the service again, so a renewal would be of no use.
         guard own.pause == .notPaused else { return .zero }
         let hasUnfailedSuccessor = voters.contains {
