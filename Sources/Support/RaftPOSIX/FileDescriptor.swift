@@ -30,6 +30,13 @@ package struct FileDescriptor: ~Copyable, Sendable {
         self.init(owning: rawValue)
     }
 
+    /// Opens another descriptor for standard input.
+    ///
+    /// Closing descriptor 0 itself would give that number to the next pipe or socket.
+    package static func standardInput() throws(SystemError) -> FileDescriptor {
+        try FileDescriptor("read", "standard input") { fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) }
+    }
+
     /// Closes the descriptor.
     ///
     /// The call is never retried, because Linux releases the descriptor even if a signal interrupts

@@ -25,6 +25,8 @@ final class FakeMachine {
     private var peerProcess: ChildProcess?
 
     init() throws {
+        // As in `Raftctl.run`, which these tests bypass.
+        SignalPipe.ignoreBrokenPipes()
         try Self.leaveRealMachine()
         try runInShell(Self.bootScript)
         // A bug in `runInShell` must not let a test loose on the real directories.
@@ -172,11 +174,10 @@ final class FakeMachine {
     /// Runs `raftctl` with a space-separated command line, and returns what its user sees.
     func run(_ line: String, input: String = "") throws -> String {
         try FileUtilities.write(input, to: "\(Self.state)/input")
-        close(STDIN_FILENO)
-        try #require(unsafe open("\(Self.state)/input", O_RDONLY) == STDIN_FILENO)
+        let file = try FileDescriptor(reading: "\(Self.state)/input")
+        let descriptor = dup2(file.rawValue, STDIN_FILENO)
+        try #require(descriptor == STDIN_FILENO)
         let text = transcript(of: line.split(separator: " ").map(String.init))
-        // A command that reads its input closes it, and no other file may get that number.
-        if fcntl(STDIN_FILENO, F_GETFD) < 0 { _ = unsafe open("/dev/null", O_RDONLY) }
         return text.replacing(/undone\/\d+/, with: "undone/TIME")
     }
 

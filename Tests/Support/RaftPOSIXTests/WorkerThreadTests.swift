@@ -1,3 +1,4 @@
+import Glibc
 import RaftPOSIX
 import Raft
 import Testing
@@ -6,7 +7,6 @@ import Testing
 struct WorkerThreadTests {
     @Test("a worker thread runs its jobs and returns their results in order")
     func order() throws {
-        SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
         let worker = try WorkerThread { (job: Int) in
             Poll.sleep(for: .microseconds(100))
@@ -22,15 +22,24 @@ struct WorkerThreadTests {
         #expect(answers == (1...20).map { Array(1...$0) })
     }
 
-    @Test("releasing a worker thread ends it and frees what its closure captured")
-    func end() throws {
-        SignalPipe.ignoreBrokenPipes()
+    @Test("releasing a worker thread during a job ends it and frees its closure, without a SIGPIPE")
+    func end() async {
+        await #expect(processExitsWith: .success) {
+            signal(SIGPIPE, SIG_DFL)
+            try WorkerThreadTests.releaseWorkerDuringJob()
+        }
+    }
+
+    private static func releaseWorkerDuringJob() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         var worker: WorkerThread<Int, Int>? = try {
             let held = pipe.takeWriter()
             let holder = Holder(held)
-            return try WorkerThread { job in holder.number * 0 + CInt(job) == 0 ? 1 : 2 }
+            return try WorkerThread { job in
+                Poll.sleep(for: .milliseconds(100))
+                return job + Int(holder.number)
+            }
         }()
         try worker?.submit(0)
         worker = nil

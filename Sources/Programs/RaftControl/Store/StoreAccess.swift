@@ -109,7 +109,7 @@ extension CommandContext {
     ///
     /// The result is then longer than `limit`, so the caller can tell that the input is too long.
     func readStandardInput(atMost limit: Int) throws -> [UInt8] {
-        let input = FileDescriptor(owning: 0)
+        let input = try FileDescriptor.standardInput()
         var bytes: [UInt8] = []
         while bytes.count <= limit, let more = try input.readNextChunk() { bytes += more }
         return bytes

@@ -15,7 +15,6 @@ package struct NameLookup {
 
     /// Starts looking up a host name.
     ///
-    /// - Precondition: ``SignalPipe/ignoreBrokenPipes()`` has been called.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(host: String, port: UInt16) throws(SystemError) {
         worker = try WorkerThread { host in

@@ -32,6 +32,14 @@ package final class SystemThread {
     /// Waits until the thread has ended.
     func join() { if let handle = handle.take() { pthread_join(handle, nil) } }
 
+    /// Keeps a write to a closed pipe on the calling thread from killing the process.
+    static func blockBrokenPipeSignal() {
+        var signals = sigset_t()
+        unsafe sigemptyset(&signals)
+        unsafe sigaddset(&signals, SIGPIPE)
+        unsafe pthread_sigmask(SIG_BLOCK, &signals, nil)
+    }
+
     /// Starts a thread with signals blocked.
     ///
     /// This is meant for library code, which must leave signal handling to the application.

@@ -14,7 +14,6 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
 
     /// Starts a thread that runs each job through `work` until the worker is released.
     ///
-    /// - Precondition: The calling thread ignores or blocks `SIGPIPE`.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(_ work: sending @escaping (Job) -> Output) throws(SystemError) {
         var jobPipe = try Pipe()
@@ -25,6 +24,8 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
         jobs = jobPipe.takeWriter()
         results = resultPipe.takeReader()
         thread = try SystemThread {
+            // If the worker is released during a job, the result is written to a closed pipe.
+            SystemThread.blockBrokenPipeSignal()
             while let job: Job = try? CrossThreadBox.receive(from: reader) {
                 guard (try? CrossThreadBox(work(job)).send(to: writer)) != nil else { return }
             }
