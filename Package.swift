@@ -145,10 +145,9 @@ let package = Package(
             "RaftStorage"),
         program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
         program(
-            "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
-            "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftPOSIX", "RaftResources",
-            "RaftServer",
-            "RaftService", "RaftStorage"),
+            "Programs/raftd", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration", "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftMembers",
+            "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftWire"),
         program(
             "Programs/raftplay", "CRaftPlayground", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftStore",

@@ -6,7 +6,7 @@ internal import RaftWire
 
 /// A reference-counted wrapper around a UDP socket, which closes the socket when the last reference
 /// is released.
-private final class SharedUDPSocket {
+final class SharedUDPSocket {
     let socket: UDPSocket
 
     init(boundTo address: SocketAddress) throws(SystemError) {
@@ -77,10 +77,14 @@ package struct ClientTransport: ~Copyable {
     /// Creates a transport, and starts resolving the peers' host names.
     ///
     /// If `keys` is `nil`, requests are not signed.
-    init(_ configuration: ClusterConfiguration, _ keys: KeyRing? = nil) throws(SystemError) {
+    init(
+        _ configuration: ClusterConfiguration, _ keys: KeyRing? = nil,
+        _ book: AddressBook = AddressBook()
+    ) throws(SystemError) {
         let own = try SocketAddress.ownAddresses()
         let peerAddresses = try PeerAddresses(
-            configuration.peers, machineAddresses: own, hostName: ThisProcess.hostName, at: .now)
+            configuration.peers, machineAddresses: own, hostName: ThisProcess.hostName, book: book,
+            at: .now)
         codec = DatagramCodec(cluster: configuration.cluster)
         self.configuration = configuration
         requests = RequestSigner(configuration, keys)

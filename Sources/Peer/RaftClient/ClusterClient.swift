@@ -30,6 +30,8 @@ package final class ClusterClient {
 
     package var transport: ClientTransport
 
+    private let book: AddressBook
+
     /// The index of the peer that the caller has declared to run on this machine.
     ///
     /// It is `nil` if the caller has not named one.
@@ -38,11 +40,15 @@ package final class ClusterClient {
     /// Creates a client for a cluster.
     ///
     /// If keys are given, the client signs its requests, and drops unsigned replies unless the
-    /// configuration accepts them.
-    package init(_ configuration: ClusterConfiguration, keys: KeyRing? = nil) throws(SystemError) {
+    /// configuration accepts them. `book` is that of the peer on this machine, if there is one.
+    package init(
+        _ configuration: ClusterConfiguration, keys: KeyRing? = nil,
+        book: AddressBook = AddressBook()
+    ) throws(SystemError) {
         self.configuration = configuration
         self.keys = keys
-        transport = try ClientTransport(configuration, keys)
+        self.book = book
+        transport = try ClientTransport(configuration, keys, book)
     }
 
     /// Switches to another configuration.
@@ -52,7 +58,7 @@ package final class ClusterClient {
         let localPeer = designatedLocalPeer.map { configuration.peers[$0] }
         let other = other.addingMissingPeers(localPeer.map { [$0] } ?? [])
         let known = transport.peerAddresses
-        transport = try ClientTransport(other, keys)
+        transport = try ClientTransport(other, keys, book)
         transport.peerAddresses.copyLearnedAddresses(from: known)
         configuration = other
         designatedLocalPeer = localPeer.flatMap { index(of: $0.id) }

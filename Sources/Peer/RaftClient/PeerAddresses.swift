@@ -1,12 +1,13 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
+internal import RaftWire
 
 /// Tracks the addresses at which a client can reach each peer, and which peer a given address
 /// belongs to.
 ///
 /// A peer's addresses normally come from the cluster file, and host names are resolved in the
-/// background. Two other sources can add to them. A peer on this machine may also be tried at the
+/// background, with an `AddressBook` judging the results. Two other sources can add to them. A peer on this machine may also be tried at the
 /// machine's own addresses. And a peer that has moved gets an *alternate address*, which the client
 /// learns from another peer's report or from a `LocalRedirect`.
 ///
@@ -18,6 +19,10 @@ struct PeerAddresses {
     private var entries: [PeerAddressState]
     /// The IP addresses of this machine, with the port set to 0.
     private let machineAddresses: [SocketAddress]
+    private let book: AddressBook
+
+    /// How long a lookup may take before the client also tries the remembered address.
+    private static let lookupTimeout = Duration.milliseconds(100)
 
     /// How long after a peer's reply the client ignores reports that the peer has moved.
     private static let recentReplyPeriod = Duration.seconds(1)
@@ -69,10 +74,10 @@ struct PeerAddresses {
     /// peers are local.
     init(
         _ peers: [ClusterConfiguration.Peer], machineAddresses: [SocketAddress] = [],
-        hostName: String? = nil,
-        at now: Instant
+        hostName: String? = nil, book: AddressBook = AddressBook(), at now: Instant
     ) throws(SystemError) {
         entries = []
+        self.book = book
         self.machineAddresses = machineAddresses.filter { !$0.isLinkLocal }
         let localPeerID = hostName.flatMap { peers.uniquePeer(withHostName: $0) }
         for peer in peers {
@@ -86,6 +91,24 @@ struct PeerAddresses {
             }
             entries.append(entry)
         }
+        for index in entries.indices where entries[index].lookup != nil {
+            let remembered = rememberedAddresses(of: index)
+            guard !remembered.isEmpty, let descriptor = entries[index].lookup?.descriptor else {
+                continue
+            }
+            _ = try Poll.wait(for: [descriptor], until: now + Self.lookupTimeout)
+            entries[index].addresses = remembered
+            _ = applyFinishedLookup(of: index)
+        }
+    }
+
+    /// Returns where a peer has last answered.
+    ///
+    /// The peer with this machine's name needs no such address, because it is tried at all of the
+    /// machine's addresses.
+    private func rememberedAddresses(of index: Int) -> [SocketAddress] {
+        entries[index].hasLocalHostName
+            ? [] : book.rememberedAddresses(of: "\(entries[index].address)")
     }
 
     /// The file descriptors that become readable when a pending name lookup finishes.
@@ -212,10 +235,14 @@ struct PeerAddresses {
     private mutating func applyFinishedLookup(of index: Int) -> Bool {
         guard let answer = entries[index].lookup?.takeResult() else { return false }
         entries[index].lookup = nil
-        switch answer {
-        case .success(let addresses): setResolvedAddresses(addresses, of: index)
-        case .failure(let error):
+        let found = (try? answer.get()) ?? []
+        let usable = book.usableAddresses(among: found)
+        if !usable.isEmpty {
+            setResolvedAddresses(usable, of: index)
+        } else if case .failure(let error) = answer {
             entries[index].lookupError = entries[index].addresses.isEmpty ? error.reason : nil
+        } else if addresses(of: index).isEmpty {
+            entries[index].lookupError = AddressBook.reason(ignoring: found)
         }
         return true
     }
@@ -280,7 +307,7 @@ extension PeerAddresses {
             entries[index].alternateAddress = old.alternateAddress
             entries[index].isPinned = old.isPinned
             if old.address == entry.address {
-                entries[index].addresses = old.addresses
+                if !old.addresses.isEmpty { entries[index].addresses = old.addresses }
             } else if let lastReplyAddress = old.lastReplyAddress {
                 entries[index].alternateAddress = lastReplyAddress
                 entries[index].isPinned = lastReplyAddress.isLocal(among: machineAddresses)

@@ -1,5 +1,6 @@
 internal import RaftPOSIX
 internal import Raft
+internal import RaftConfiguration
 internal import RaftServer
 internal import RaftStorage
 
@@ -41,6 +42,7 @@ struct DiskThread {
     fileprivate enum Job: Sendable {
         case save(DurableChange)
         case saveMemory(ClusterMemory)
+        case saveAddressBook(AddressBook)
         case saveRecord([UInt8], setsLogAside: Bool)
         case inspect
     }
@@ -86,6 +88,11 @@ struct DiskThread {
     ///
     /// A failure is tolerable, because no reply to another peer depends on this data.
     func save(_ memory: ClusterMemory) { try? worker.submit(.saveMemory(memory)) }
+
+    /// Starts saving where the members have last answered.
+    ///
+    /// A failure is not reported, because the book is only a fallback. Each inspection tries again.
+    func save(_ book: AddressBook) { try? worker.submit(.saveAddressBook(book)) }
 
     /// Starts saving the membership record.
     ///
@@ -140,6 +147,9 @@ private final class DiskJobRunner: @unchecked Sendable {
     /// progress.
     private var blockedChange: DurableChange?
 
+    /// The latest address book, for as long as it is not on the disk.
+    private var unsavedBook: AddressBook?
+
     /// The reason why the disk is unwritable, as last reported to the server.
     ///
     /// The value is `nil` if the disk was writable.
@@ -168,6 +178,10 @@ private final class DiskJobRunner: @unchecked Sendable {
             return DiskThread.JobReport(result: result, events: events, isInspection: false)
         case .saveMemory(let memory):
             return DiskThread.JobReport(result: save(memory), events: [], isInspection: false)
+        case .saveAddressBook(let book):
+            unsavedBook = book
+            saveAddressBook()
+            return DiskThread.JobReport(result: nil, events: [], isInspection: false)
         case .saveRecord(let record, let setsLogAside):
             let result = save(record: record, settingLogAside: setsLogAside)
             return DiskThread.JobReport(result: result, events: [], isInspection: false)
@@ -178,6 +192,7 @@ private final class DiskJobRunner: @unchecked Sendable {
                 lastWrite = .now
             }
             let result = blockedChange.take().flatMap { save($0) }
+            saveAddressBook()
             return DiskThread.JobReport(result: result, events: collectEvents(), isInspection: true)
         }
     }
@@ -201,6 +216,13 @@ private final class DiskJobRunner: @unchecked Sendable {
     private func save(_ memory: ClusterMemory) -> DiskThread.SaveResult {
         do throws(SystemError) { try storage.save(memory) } catch { return .memoryWritten(error) }
         return .memoryWritten(nil)
+    }
+
+    private func saveAddressBook() {
+        guard let book = unsavedBook, storage.saveBlocker == nil,
+            (try? book.save(in: storage.path)) != nil
+        else { return }
+        unsavedBook = nil
     }
 
     private func save(record: [UInt8], settingLogAside: Bool) -> DiskThread.SaveResult {

@@ -1,6 +1,7 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
+internal import RaftServer
 
 /// Resolves host names in the background to determine the addresses on which a peer has to listen.
 ///
@@ -14,18 +15,12 @@ struct ListenAddressSearch {
         let problems: [String]
     }
 
-    /// How long to wait for the host names of the other peers to resolve before going on without
-    /// them.
-    static let lookupTimeout = Duration.seconds(1)
-
     private let id: NodeID
     private let configuration: ClusterConfiguration
     private let unlistedPeers: [PeerAddress]
     private let listenAddress: PeerAddress?
     private let isAlone: Bool
-    private let deadline = Instant.now + lookupTimeout
-    private var lookups: [PeerAddress: NameLookup] = [:]
-    private var answers: [PeerAddress: NameLookup.LookupResult] = [:]
+    private var resolver: NameResolver
 
     /// Starts resolving the host names.
     ///
@@ -34,45 +29,40 @@ struct ListenAddressSearch {
     /// - Throws: `SystemError` if this process has too many open files or threads.
     init(
         _ id: NodeID, of configuration: ClusterConfiguration, and unlistedPeers: [PeerAddress] = [],
-        listenAddress: PeerAddress?, isAlone: Bool = false
+        listenAddress: PeerAddress?, isAlone: Bool = false, book: AddressBook = AddressBook()
     ) throws(SystemError) {
         self.id = id
         self.configuration = configuration
         self.unlistedPeers = unlistedPeers
         self.listenAddress = listenAddress
         self.isAlone = isAlone
-        for address in namesToResolve where lookups[address] == nil {
-            lookups[address] = try NameLookup(host: address.host, port: address.port)
-        }
-    }
-
-    /// The host names that must be resolved to decide where the peer listens.
-    ///
-    /// A scoped IPv6 address is treated as an unresolvable name if its interface does not exist.
-    private var namesToResolve: [PeerAddress] {
+        // If the peer may choose its address, the names of the other peers matter too.
         let own = configuration.peer(id)?.address
         let mayChooseAddress = listenAddress?.literal?.isWildcard ?? (listenAddress == nil)
-        guard mayChooseAddress, let own, own.mayResolveDifferently else {
-            return [listenAddress ?? own].compactMap(\.self).filter { $0.literal == nil }
-        }
-        return (configuration.peers.map(\.address) + unlistedPeers).filter(\.isName)
+        let names =
+            mayChooseAddress && own?.mayResolveDifferently == true
+            ? (configuration.peers.map(\.address) + unlistedPeers).filter(\.isName)
+            : [listenAddress ?? own].compactMap(\.self)
+        resolver = try NameResolver(names, book)
     }
 
     /// Collects the finished lookups, and returns the result of the search, or `nil` if it is still
     /// in progress.
     ///
     /// - Throws: ``HostFailure/unknownAddress(_:)`` if the name that the peer should listen on
-    ///   cannot be resolved.
+    ///   cannot be resolved, and this machine does not have the remembered address either.
     mutating func poll(at now: Instant) throws(HostFailure) -> SearchResult? {
-        for (address, lookup) in lookups {
-            guard let answer = lookup.takeResult() else { continue }
-            answers[address] = answer
-            lookups[address] = nil
+        resolver.collectResults()
+        guard let ownAddress = listenAddress ?? configuration.peer(id)?.address,
+            resolver.descriptors.isEmpty || now >= resolver.deadline
+        else { return nil }
+        let lookUp = try HostFailure.wrappingSystemError { () throws(SystemError) in
+            try resolver.addressFinder(listeningAs: configuration.peer(id)?.address)
         }
-        guard let ownAddress = listenAddress ?? configuration.peer(id)?.address else { return nil }
-        let isDoneWaitingForOthers = lookups.isEmpty || now >= deadline
-        guard lookups[ownAddress] == nil, isDoneWaitingForOthers else { return nil }
-        if case .failure(let failure)? = answers[ownAddress] { throw .unknownAddress(failure) }
+        if lookUp(ownAddress).isEmpty, let failure = resolver.failure(of: ownAddress) {
+            guard resolver.isPending(ownAddress) else { throw .unknownAddress(failure) }
+            return nil
+        }
         let addresses = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try ListenAddresses(
                 of: id, in: configuration, and: unlistedPeers, listening: listenAddress,
@@ -85,10 +75,6 @@ struct ListenAddressSearch {
         }
     }
 
-    private func lookUp(_ address: PeerAddress) -> [SocketAddress] {
-        address.literal.map { [$0] } ?? (try? answers[address]?.get()) ?? []
-    }
-
     /// Blocks until the search has finished, and returns its result.
     ///
     /// The result is `nil` if the peer is asked to stop first.
@@ -96,7 +82,7 @@ struct ListenAddressSearch {
         while true {
             if let outcome = try poll(at: .now) { return outcome }
             if isStopped() { return nil }
-            let descriptors = lookups.values.map(\.descriptor)
+            let descriptors = resolver.descriptors
             _ = try HostFailure.wrappingSystemError { () throws(SystemError) in
                 try Poll.wait(for: descriptors, until: .now + .milliseconds(20))
             }

@@ -1,6 +1,7 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
+internal import RaftServer
 
 /// Detects when a running peer has to listen on different addresses.
 ///
@@ -52,6 +53,7 @@ package struct ListenAddressWatch {
     /// them.
     var loggedProblems: [String] = []
 
+    var book = AddressBook()
     var search: ListenAddressSearch?
     var havePeersChanged = false
     var lastSearchTime = Instant.zero
@@ -98,7 +100,7 @@ package struct ListenAddressWatch {
                 search = try ListenAddressSearch(
                     id, of: configuration, and: recordedPeers + peersInNewerFile,
                     listenAddress: listenAddress,
-                    isAlone: !havePeersChanged)
+                    isAlone: !havePeersChanged, book: book)
             }
             guard let outcome = try search?.poll(at: now) else { return [] }
             defer { endSearch(at: now) }

@@ -12,7 +12,11 @@ package struct PeerFiles: ~Copyable {
     package let configuration: ClusterConfiguration
     private let keys: KeySettings?
     private let record: MembershipRecord?
+    private let savedAddressBook: AddressBook
     package var storage: Storage
+
+    /// The floating addresses of the peer's service.
+    package var floatingHosts: [SocketAddress.Host] = []
 
     /// Locks the data directory, and reads the peer's saved state.
     ///
@@ -42,6 +46,7 @@ package struct PeerFiles: ~Copyable {
             throw .storage(logDamage)
         }
         self.record = membershipRecord
+        self.savedAddressBook = AddressBook(in: directory)
         self.id = id
         self.configuration = configuration
         self.keys = keys.map { KeySettings($0, unsigned: configuration.unsigned) }
@@ -60,6 +65,8 @@ package struct PeerFiles: ~Copyable {
         settings.record = record
         settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.clusterMemory
+        settings.addressBook = savedAddressBook
+        settings.floatingHosts = floatingHosts
         settings.isPaused = storage.isPaused
         settings.promiseDuration = storage.promiseDuration
         settings.logDamage = storage.logDamage?.problem
@@ -70,6 +77,10 @@ package struct PeerFiles: ~Copyable {
     ///
     /// The cluster file may omit some of these members.
     fileprivate var recordedPeers: [PeerAddress] { record?.addresses(excluding: id) ?? [] }
+
+    fileprivate var addressBook: AddressBook {
+        AddressBook(savedAddressBook.entries, floatingHosts: floatingHosts)
+    }
 
     /// Returns what the server logs when it starts: the bound addresses, any repairs of the data
     /// directory, and warnings.
@@ -90,8 +101,8 @@ package struct PeerFiles: ~Copyable {
         let addresses = ListenAddressWatch(
             id: id, configuration: configuration, listenAddress: binding.requestedAddress,
             currentAddresses: binding.listenAddresses,
-            recordedPeers: recordedPeers, loggedProblems: configuration.warnings + binding.problems
-        )
+            recordedPeers: recordedPeers, loggedProblems: configuration.warnings + binding.problems,
+            book: addressBook)
         return try PeerIO(binding.sockets, storage, watching: addresses)
     }
 
@@ -151,9 +162,11 @@ package struct BoundSockets: ~Copyable {
         let id = files.id
         let configuration = files.configuration
         let recordedPeers = files.recordedPeers
+        let book = files.addressBook
         var search = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try ListenAddressSearch(
-                id, of: configuration, and: recordedPeers, listenAddress: requestedAddress)
+                id, of: configuration, and: recordedPeers, listenAddress: requestedAddress,
+                book: book)
         }
         guard let found = try search.wait(unless: isStopped) else { return nil }
         // A wildcard address is bound first and exclusively, so that the bind fails if another

@@ -160,7 +160,7 @@ package struct PeerIO: ~Copyable {
         if let file = fileWithoutCurrentAddress { updateRedirectForLocalClients(for: file) }
         didRebindFail = false
         pendingLogLines.append(successLine)
-        return .socketFamilyChanged(newAddresses.family)
+        return .listenAddressesChanged(newAddresses.addresses, reaching: newAddresses.family)
     }
 
     /// Removes and returns the log lines that the I/O layer has produced since the last call.
@@ -217,6 +217,10 @@ package struct PeerIO: ~Copyable {
             addressWatch?.updatePeers(recorded: record.addresses(excluding: id))
         }
         if let memory = actions.memory { disk.save(memory) }
+        if let book = actions.addressBook {
+            disk.save(book)
+            addressWatch?.book = book
+        }
         return inputs
     }
 

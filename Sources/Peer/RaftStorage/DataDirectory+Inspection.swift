@@ -3,6 +3,9 @@ import Raft
 
 // Detects and handles files that are removed, replaced or made unwritable while the peer runs.
 extension DataDirectory {
+    /// The path at which the directory was opened.
+    package var path: String { opener.path }
+
     /// The free space and the log file's used size in bytes, if the disk is nearly full.
     ///
     /// The value is `nil` if there is enough space, or if the free space is unknown.

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftPOSIX
 import Raft
 import RaftConfiguration
+import RaftMembers
 
 extension ClusterConfiguration {
     /// Determines which peer to run when `--id` is not given.
@@ -13,12 +14,22 @@ extension ClusterConfiguration {
     /// - Throws: `PeerIdentificationError` if the directory is new, and no peer or several peers
     ///   have an address of this machine. It is also thrown if another peer has such an address but
     ///   `owner` does not.
-    func identifyLocalPeer(configurationPath path: String, owner: NodeID?) throws -> NodeID {
+    func identifyLocalPeer(configurationPath path: String, owner: NodeID?, _ book: AddressBook)
+        throws -> NodeID
+    {
         let ownAddresses = try SocketAddress.ownAddresses()
         let owner = owner.flatMap(peer)
-        if let owner, LocalPeer(owner, on: ownAddresses) != nil { return owner.id }
+        var resolver = try NameResolver(peers.map(\.address), book)
+        if let owner {
+            try resolver.wait(for: [owner.address])
+            if LocalPeer(owner, resolver, on: ownAddresses) != nil { return owner.id }
+            // The other names could only reveal an error, which is no reason to wait long.
+            try resolver.waitUntilDeadline(for: peers.map(\.address))
+        } else {
+            try resolver.wait(for: peers.map(\.address))
+        }
         let local = peers.filter { $0.id != owner?.id }.compactMap {
-            LocalPeer($0, on: ownAddresses)
+            LocalPeer($0, resolver, on: ownAddresses)
         }
         if let owner, local.isEmpty { return owner.id }
         guard owner == nil, local.count == 1 else {
@@ -35,17 +46,24 @@ struct LocalPeer {
     let id: NodeID
     let host: String
 
-    /// Whether the peer's address came from a DNS lookup, whose answer may be out of date.
+    /// Whether the peer's address came from a lookup.
+    let isName: Bool
+
+    /// Whether the peer's address came from a name server, whose answer may be out of date.
     let mayBeOutdated: Bool
 
-    fileprivate init?(_ peer: ClusterConfiguration.Peer, on ownAddresses: [SocketAddress]) {
-        let addresses = (try? resolve(host: peer.address.host, port: peer.address.port)) ?? []
+    fileprivate init?(
+        _ peer: ClusterConfiguration.Peer, _ resolver: NameResolver,
+        on ownAddresses: [SocketAddress]
+    ) {
+        let addresses = resolver.resolvedAddresses(of: peer.address)
         guard let here = addresses.first(where: { $0.isLocal(among: ownAddresses) }) else {
             return nil
         }
         id = peer.id
         host = peer.address.host
-        mayBeOutdated = peer.address.isName && !here.isLoopback
+        isName = peer.address.isName
+        mayBeOutdated = isName && !here.isLoopback
     }
 }
 
@@ -69,7 +87,7 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// Whether the problem may go away by itself, once the machine has its address and DNS is up to
     /// date.
     private var mayBeTransient: Bool {
-        if owner != nil { return localPeers.allSatisfy(\.mayBeOutdated) }
+        if owner != nil { return localPeers.allSatisfy(\.isName) }
         return localPeers.count { !$0.mayBeOutdated } <= 1
             && Set(localPeers.map(\.host)).count == localPeers.count
     }

@@ -11,23 +11,48 @@ extension Preflight {
     /// Resolves the peers' host names and tests this peer's listen addresses, and adds the results
     /// to the report.
     mutating func checkAddresses(isRunning: Bool) {
-        for peer in runOptions.configuration.peers where peer.address.literal == nil {
-            do throws(ResolveError) {
-                let addresses = try resolve(host: peer.address.host, port: peer.address.port)
-                resolvedAddresses[peer.address] = addresses
-                report.add(.good, "peer \(peer.id): \(peer.address) is \(addresses[0])")
-            } catch {
-                report.add(.bad, "peer \(peer.id): \(error)")
+        let configuration = runOptions.configuration
+        let names =
+            configuration.peers.map(\.address) + recordedPeers
+            + [runOptions.daemonOptions.listenAddress].compactMap(\.self)
+        do {
+            let resolver = try NameResolver.resolving(names, runOptions.addressBook)
+            lookUp = try resolver.addressFinder(
+                listeningAs: configuration.peer(runOptions.id)?.address)
+            for peer in configuration.peers where peer.address.literal == nil {
+                checkName(of: peer, resolver)
             }
+            try checkListenAddresses(isRunning: isRunning)
+        } catch {
+            report.add(.bad, "\(error)")
         }
-        do { try checkListenAddresses(isRunning: isRunning) } catch { report.add(.bad, "\(error)") }
+    }
+
+    private var recordedPeers: [PeerAddress] {
+        ClusterConfiguration.recordedPeers(in: runOptions.daemonOptions.directory)
+    }
+
+    private mutating func checkName(of peer: ClusterConfiguration.Peer, _ resolver: NameResolver) {
+        let subject = "peer \(peer.id)"
+        switch (lookUp(peer.address).first, resolver.failure(of: peer.address)) {
+        case (let address?, nil): report.add(.good, "\(subject): \(peer.address) is \(address)")
+        case (let address?, let failure?):
+            report.add(
+                .doubtful,
+                "\(subject): \(failure); using \(address.hostText), where it last answered")
+        case (nil, let failure):
+            let advice =
+                resolver.floatingAddresses(of: peer.address).isEmpty
+                ? ""
+                : "; if that is the address of \(subject), choose a --floating-ip that no machine "
+                    + "has, and otherwise put the name into /etc/hosts"
+            report.add(.bad, "\(subject): \(failure?.description ?? "")\(advice)")
+        }
     }
 
     /// Warns if a tunnel to the other peers may stop before this peer at a shutdown.
     mutating func checkTunnels() {
-        let peers = runOptions.configuration.peers.compactMap {
-            $0.address.literal ?? resolvedAddresses[$0.address]?.first
-        }
+        let peers = runOptions.configuration.peers.compactMap { lookUp($0.address).first }
         let tunnels = Tunnel.all(leadingTo: peers)
         let file = runOptions.configurationPath.split(separator: "/").last ?? ""
         guard !tunnels.isEmpty, let unit = PeerUnit(instance: String(file.dropLast(".json".count)))
@@ -37,16 +62,10 @@ extension Preflight {
         }
     }
 
-    private func lookUp(_ address: PeerAddress) -> [SocketAddress] {
-        if let literal = address.literal { return [literal] }
-        return resolvedAddresses[address] ?? (try? resolve(host: address.host, port: address.port))
-            ?? []
-    }
-
     private mutating func checkListenAddresses(isRunning: Bool) throws(SystemError) {
         let listenAddresses = try ListenAddresses(
             of: runOptions.id, in: runOptions.configuration,
-            and: ClusterConfiguration.recordedPeers(in: runOptions.daemonOptions.directory),
+            and: recordedPeers,
             listening: runOptions.daemonOptions.listenAddress, lookUp: lookUp)
         guard let listenAddresses else {
             if let listenAddress = runOptions.daemonOptions.listenAddress {

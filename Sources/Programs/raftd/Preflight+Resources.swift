@@ -7,7 +7,7 @@ import RaftResources
 extension Preflight {
     mutating func checkFloatingAddresses() {
         guard !runOptions.service.addresses.isEmpty else { return }
-        if let problem = runOptions.floatingAddressConflict {
+        if let problem = try? runOptions.floatingAddressConflict() {
             return report.add(.bad, "\(problem)")
         }
         do {
@@ -20,7 +20,6 @@ extension Preflight {
             if floating.isBroadcast {
                 report.add(.bad, "\(name) is its network's broadcast address; choose another")
             }
-            checkNameServerDependency(on: floating)
             do {
                 let placement = try floating.findInterfaceAndPrefix()
                 let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
@@ -38,32 +37,6 @@ extension Preflight {
                     + "machine, stop keepalived or whatever adds it, and remove it from the "
                     + "network's configuration")
         }
-    }
-
-    /// Warns if this machine's name server is the floating address, and the peers need DNS to find
-    /// each other.
-    ///
-    /// After a power cut, no machine would have that address until a leader is elected, and no
-    /// leader could be elected without the name server.
-    private mutating func checkNameServerDependency(on floating: FloatingAddress) {
-        func wordsInFile(_ path: String) -> [String] {
-            let text = String(systemBytes: (try? FileUtilities.read(path, atMost: 1 << 24)) ?? [])
-            return text.split(whereSeparator: \.isNewline)
-                .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }
-                .map { $0.lowercased() }
-        }
-        let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(wordsInFile)
-        guard servers.contains(where: floating.isMentioned) else { return }
-        let known = wordsInFile("/etc/hosts")
-        let names = runOptions.configuration.peers.map(\.address).filter {
-            $0.isName && !known.contains($0.host.lowercased())
-        }
-        guard !names.isEmpty else { return }
-        report.add(
-            .doubtful,
-            "\(floating.host) is this machine's name server, so the peers may not find each other after a "
-                + "power cut; add \(names.map(\.host).joinedAsList(with: "and")) to /etc/hosts, or use addresses"
-        )
     }
 
     /// Reports whether each systemd unit of the service is installed, and returns the installed

@@ -27,8 +27,8 @@ struct Preflight {
     /// It shows the correct contents of any systemd drop-ins that are missing or out of date.
     var appendix = ""
 
-    /// The resolved addresses of the peers that the cluster file lists by host name.
-    var resolvedAddresses: [PeerAddress: [SocketAddress]] = [:]
+    /// Returns the addresses of a peer, once the names have been looked up.
+    var lookUp: (PeerAddress) -> [SocketAddress] = { _ in [] }
 
     var owner: DataDirectoryOwner {
         DataDirectoryOwner(cluster: runOptions.configuration.cluster, id: runOptions.id)

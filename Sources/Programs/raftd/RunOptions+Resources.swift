@@ -1,6 +1,7 @@
 import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon
+import RaftMembers
 import RaftResources
 
 // Prepares the resources that `--floating-ip` and `--unit` name.
@@ -11,7 +12,7 @@ extension RunOptions {
     /// - Returns: The daemon's options with the units filled in, and the handles.
     /// - Throws: `ResourceError` or `MissingGateDropInsError`, whose message says what to do.
     func prepareResources() throws -> (DaemonOptions, LeaderResources) {
-        if let problem = floatingAddressConflict { throw problem }
+        if let problem = try floatingAddressConflict() { throw problem }
         var daemonOptions = daemonOptions
         for unit in try service.units.map(InstalledUnit.init(_:))
         where !daemonOptions.guardOptions.units.map(\.name).contains(unit.name) {
@@ -28,26 +29,27 @@ extension RunOptions {
         )
     }
 
-    /// An error if a floating IP address is also the address of a peer.
+    /// Returns an error if a floating IP address is also the address of a peer.
     ///
-    /// That peer would lose its address to the leader. The value is `nil` if there is no such
-    /// conflict.
-    var floatingAddressConflict: ResourceError? {
-        guard !service.addresses.isEmpty else { return nil }
-        let peers = configuration.peers.flatMap { peer in
-            let found = try? resolve(host: peer.address.host, port: peer.address.port)
-            return (found ?? []).map { (id: peer.id, address: $0) }
-        }
+    /// That peer would lose its address to the leader. A name that resolves to a floating address
+    /// proves nothing, because the leader's name may do so. And an error that rests on a lookup may
+    /// be transient.
+    func floatingAddressConflict() throws(SystemError) -> ResourceError? {
+        let peers = configuration.peers.map(\.address)
         for floating in service.addresses {
-            // This machine's own name may resolve to 127.0.1.1, so also check whether the machine
-            // needs the address to reach the other peers.
-            let owner =
-                peers.first { $0.address.hostBytes == floating.address.hostBytes }?.id
-                ?? (floating.isOnlySourceAddress(toReach: peers.map(\.address)) ? id : nil)
-            guard let owner else { continue }
-            return ResourceError(
-                "--floating-ip \(floating.host) is the address of peer \(owner): choose an address "
-                    + "that no machine has")
+            let listed = configuration.peers.first {
+                $0.address.literal?.hostBytes == floating.address.hostBytes
+            }
+            if let listed { return floating.conflictError(with: listed.id) }
+            guard floating.isAssignedLocally else { continue }
+            if floating.isOnlySourceAddress(toReach: peers.compactMap(\.literal)) {
+                return floating.conflictError(with: id)
+            }
+            var resolver = try NameResolver(peers, addressBook)
+            try resolver.waitUntilDeadline(for: peers)
+            if floating.isOnlySourceAddress(toReach: peers.flatMap(resolver.addresses)) {
+                return floating.conflictError(with: id, mayBeTransient: true)
+            }
         }
         return nil
     }

@@ -6,6 +6,7 @@ import Raft
 import RaftConfiguration
 import RaftDaemon
 import RaftHost
+import RaftMembers
 
 /// The settings for one run of `raftd`, which combine its command line with the cluster file.
 struct RunOptions {
@@ -22,6 +23,9 @@ struct RunOptions {
     let isBeforeSetup: Bool
 
     let service: ServiceOptions
+
+    /// The addresses that the data directory remembers, and the floating addresses of `service`.
+    let addressBook: AddressBook
 
     /// The source of `service` if `--check` has taken it from the installed unit, and otherwise
     /// `nil`.
@@ -95,7 +99,8 @@ struct RunOptions {
             id =
                 try givenID
                 ?? file.identifyLocalPeer(
-                    configurationPath: configurationPath, owner: file.idOfPeer(owning: directory))
+                    configurationPath: configurationPath, owner: file.idOfPeer(owning: directory),
+                    AddressBook(in: directory, for: service))
             configuration = file
         }
         options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound
@@ -103,6 +108,7 @@ struct RunOptions {
         options.logCopyPath = arguments.value(.logCopy)
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.defaultDataDirectory(for: configuration, id: id)
+        addressBook = AddressBook(in: options.directory, for: service)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
         if let problem = options.directory.pathWarning, !FileUtilities.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
@@ -162,11 +168,24 @@ struct RunOptions {
     {
         let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
         guard !FileUtilities.exists("\(local)/identity") else { return local }
+        return stateDirectory ?? local
+    }
+
+    /// The data directory that systemd has named for this process, if any.
+    static var stateDirectory: String? {
         // A drop-in may add a directory for the service, and systemd sorts the directories by name,
         // so the peer's directory is not necessarily the first.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []
         let own = directories.first { $0.contains(text: "/raft/") } ?? directories.first
-        return own.map(String.init) ?? local
+        return own.map(String.init)
+    }
+}
+
+extension AddressBook {
+    fileprivate init(in directory: String, for service: ServiceOptions) {
+        self.init(
+            AddressBook(in: directory).entries, floatingHosts: service.addresses.map(\.address.host)
+        )
     }
 }
 

@@ -11,7 +11,7 @@ StandardStream.reserveClosedDescriptors()
 /// Writes an error message to standard error in the given log format, and exits the process.
 func exitWithError(
     _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil,
-    appending text: String = ""
+    appending text: String = "", after backoff: RestartBackoff? = nil
 ) -> Never {
     // A JSON log contains only objects, so there the appended text becomes part of the message.
     let isTextInMessage = format != .text && !text.isEmpty
@@ -22,7 +22,8 @@ func exitWithError(
     // Do not wait long for a log reader that hangs, or the service manager would not notice the
     // exit.
     _ = StandardStream.error.tryWrite(line, within: .seconds(1))
-    ThisProcess.exit(status.rawValue)
+    let isStopped = backoff?.wait(showing: reason.printable) == false
+    ThisProcess.exit((isStopped ? ExitStatus.done : status).rawValue)
 }
 
 func exitStatus(for error: any Error) -> ExitStatus {
@@ -82,8 +83,12 @@ func loadAndRun(_ arguments: ParsedArguments) throws -> Never {
         try printReportAndExit(report, arguments: arguments)
     } catch let error where !(error is UsageError) {
         let dropIns = (error as? MissingGateDropInsError)?.dropIns ?? ""
+        let directory =
+            loadedOptions?.daemonOptions.directory ?? arguments.value(.directory)
+            ?? RunOptions.stateDirectory
         exitWithError(
-            exitStatus(for: error), "\(error)", as: format, of: loadedOptions, appending: dropIns)
+            exitStatus(for: error), "\(error)", as: format, of: loadedOptions, appending: dropIns,
+            after: RestartBackoff(after: error, directory: directory))
     }
 }
 
@@ -104,6 +109,7 @@ func runOrCheckPeer(_ run: RunOptions, _ arguments: ParsedArguments, _ format: L
         try printReportAndExit(
             preflight.report, appending: preflight.appendix, arguments: arguments)
     }
+    try run.checkThatOriginalIsSilent()
     let (options, resources) = try run.prepareResources()
     ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, options, holding: resources))
 }

@@ -49,10 +49,11 @@ package struct Daemon: ~Copyable {
             try HostFailure.wrappingSystemError(ThisProcess.forbidCoreDumps)
         }
         // If an earlier `raftd` was killed, its guard keeps the lock until the service has ended.
-        let files = try PeerFiles(
+        var files = try PeerFiles(
             id, of: configuration, directory: options.directory,
             keys: PeerFiles.loadKeys(from: options.keyFile),
             lockTimeout: .seconds(2))
+        files.floatingHosts = options.guardOptions.addresses.map(\.address.host)
         self.files = files
         self.options = options
         self.signals = signals
@@ -92,6 +93,7 @@ package struct Daemon: ~Copyable {
                 files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }
+        FailedStartMarker(in: options.directory).remove()
         let environment = Environment.childProcessEnvironment(of: ownPeer, in: configuration)
         // The cleanup must come after the bind, because the service of an earlier run may be
         // running until this peer has the port. It must come before the event loop, because this

@@ -36,7 +36,7 @@ extension PeerDirectory {
 
     /// Stores the result of a DNS lookup, and returns whether the peer's addresses have changed.
     ///
-    /// An empty result changes nothing.
+    /// `endpoints` must not contain a floating address. An empty result changes nothing.
     ///
     /// An address can belong to only one peer. Suppose that the lookup for peer 2 returns an
     /// address that peer 3 has in the directory. Normally peer 2 gets the address, because peer 3
@@ -51,9 +51,11 @@ extension PeerDirectory {
             .flatMap { entries[$0].endpoints }
         let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
-        for other in others { entries[other].endpoints.removeAll(where: own.contains) }
+        for other in others {
+            entries[other].setEndpoints(entries[other].endpoints.filter { !own.contains($0) })
+        }
         if entries[index].outdatedFileEntry.map({ $0.endpoint == nil }) == true,
-            entries[index].endpoints != own
+            Set(entries[index].endpoints) != Set(own)
         {
             entries[index].alternateEndpoints = entries[index].endpoints
         }
@@ -62,19 +64,23 @@ extension PeerDirectory {
         {
             entries[index].hasUnconfirmedAddress = true
         }
-        defer { entries[index].endpoints = own }
-        return entries[index].endpoints != own
+        let isNew =
+            entries[index].usesRememberedAddress || Set(entries[index].endpoints) != Set(own)
+        entries[index].setEndpoints(own)
+        entries[index].usesRememberedAddress = false
+        entries[index].isNameResolved = true
+        return isNew
     }
 
-    /// Records that a DNS lookup has failed, and returns whether that leaves the peer without any
-    /// address.
+    /// Records that a DNS lookup has failed, and returns whether that is worth a warning.
     ///
-    /// The result is always `false` for a former member.
+    /// That is the case once, for a member whose name has not been resolved since this peer started.
     mutating func recordLookupFailure(of id: NodeID, at now: Instant) -> Bool {
-        endLookup(of: id, at: now).map {
-            entries[$0].endpoints.isEmpty && !entries[$0].isFormerMember
-        }
-            ?? false
+        guard let index = endLookup(of: id, at: now) else { return false }
+        let entry = entries[index]
+        entries[index].isNameResolved = false
+        return (entry.endpoints.isEmpty || entry.usesRememberedAddress)
+            && entry.isNameResolved != false && !entry.isFormerMember
     }
 
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
@@ -87,8 +93,49 @@ extension PeerDirectory {
 }
 
 extension PeerDirectory.Entry {
+    /// Replaces the peer's addresses, but keeps sending to the one that is known to work.
+    fileprivate mutating func setEndpoints(_ new: [SocketAddress]) {
+        guard isFirstEndpointProven || lastAnswer != nil, let first = endpoints.first,
+            new.contains(first)
+        else {
+            endpoints = new
+            isFirstEndpointProven = false
+            lastAnswer = nil
+            return
+        }
+        endpoints = [first] + new.filter { $0 != first }
+    }
+
+    /// Makes the address from which the peer has just been heard the one to send to, and returns
+    /// whether it is that disk's first answer from there.
+    ///
+    /// An address that still works is kept. Otherwise two peers whose datagrams cross could change
+    /// their addresses with every heartbeat.
+    ///
+    /// `isMember` says whether the sender has the member's disk. A sender with another disk cannot
+    /// draw the datagrams away from a proven address. It may be a replaced machine whose record is
+    /// still in the name server, and it would get the vote back whenever its successor reboots.
+    mutating func prefer(_ source: SocketAddress, _ answer: PeerDirectory.Answer, isMember: Bool)
+        -> Bool
+    {
+        guard let index = endpoints.firstIndex(where: { $0.host == source.host }) else {
+            return false
+        }
+        if index != 0 {
+            let isWorking =
+                lastAnswer.map { answer.time < $0.time + PeerDirectory.silenceTimeout } ?? false
+            guard !isWorking, isMember || !isFirstEndpointProven else { return false }
+            endpoints.swapAt(0, index)
+        }
+        defer { lastAnswer = answer }
+        if isMember { isFirstEndpointProven = true }
+        return index != 0 || lastAnswer == nil || lastAnswer?.disk != answer.disk
+    }
+
     mutating func postponeLookup(at now: Instant) {
-        if !endpoints.isEmpty { lookups.reschedule(after: PeerDirectory.silenceTimeout, from: now) }
+        // A remembered address is used only until a lookup succeeds.
+        guard !endpoints.isEmpty, !usesRememberedAddress else { return }
+        lookups.reschedule(after: PeerDirectory.silenceTimeout, from: now)
     }
 
     /// Returns whether this peer's addresses are protected from being reassigned to another peer.
@@ -109,6 +156,7 @@ extension PeerDirectory.Entry {
         }
         outdatedFileEntry = ClusterFile.Peer(id: id, address: address, endpoint: nil)
         address = other.address
+        lastAnswer = nil
     }
 
     fileprivate func lookupDeadline(hasLeader: Bool) -> Instant? {

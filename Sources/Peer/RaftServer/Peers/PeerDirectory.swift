@@ -9,13 +9,18 @@ internal import RaftWire
 ///
 /// A peer's address is not always the one in the cluster file:
 ///
-/// - If the peer is configured by host name, it has the addresses from the last DNS lookup.
+/// - If the peer is configured by host name, it has the addresses that the `AddressBook` makes of
+///   the last DNS lookup.
 /// - If the peer is moving to another address, it is accepted at both addresses for a while.
 /// - If a NAT router has changed the peer's source port, replies go to that port for as long as the
 ///   peer keeps sending from it.
 struct PeerDirectory: Hashable, Sendable {
     var entries: [Entry]
     var family: SocketAddress.Family
+    var book = AddressBook()
+
+    /// Whether anything has happened that `book` may have to learn or forget.
+    var isBookOutdated = true
 
     /// How long a peer must be silent before its host name is looked up again.
     static let silenceTimeout = Duration.seconds(1)
@@ -24,11 +29,28 @@ struct PeerDirectory: Hashable, Sendable {
     /// changed.
     static let observationLifetime = Duration.seconds(3)
 
+    struct Answer: Hashable, Sendable {
+        let time: Instant
+        let disk: UInt64?
+    }
+
     struct Entry: Hashable, Sendable {
         let id: NodeID
         var address: String
         var needsLookup: Bool
+        /// The peer's addresses, of which datagrams are sent to the first that is reachable.
         var endpoints: [SocketAddress]
+        /// Whether the member's own disk has answered at the first of `endpoints`, in this run or
+        /// according to the address book.
+        var isFirstEndpointProven = false
+        /// When the peer was last heard at the first of its `endpoints`, and with which disk id.
+        var lastAnswer: Answer?
+        /// Whether the last lookup of the peer's host name has given a usable address.
+        ///
+        /// The value is `nil` until the first lookup has ended.
+        var isNameResolved: Bool?
+        /// Whether `endpoints` come from the address book, because no lookup has succeeded yet.
+        var usesRememberedAddress = false
         /// The other addresses of a peer that is changing its address.
         ///
         /// The peer may still be there or may return there, so datagrams from these addresses are
@@ -119,7 +141,7 @@ struct PeerDirectory: Hashable, Sendable {
         }
     }
 
-    private func canReach(_ endpoint: SocketAddress) -> Bool {
+    func canReach(_ endpoint: SocketAddress) -> Bool {
         endpoint.family == family || family == .ipv6
     }
 
@@ -175,6 +197,7 @@ struct PeerDirectory: Hashable, Sendable {
             next[index].recordedAddress = record?[next[index].id]?.address
         }
         entries = next.filter { $0.id != own }
+        isBookOutdated = true
     }
 
     private func makeEntry(
@@ -228,13 +251,13 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Returns where to reply to a datagram whose sender has not been authenticated yet.
     ///
-    /// The reply normally goes to the same address as all other datagrams for peer `id`. However,
-    /// two machines may be using that id. If the usual address could belong to the other machine,
-    /// the reply goes to `source` instead.
+    /// The reply goes to the datagram's source, because two machines may be using that id, and
+    /// because the peer may listen at only one of its addresses. The exception is a peer whose port
+    /// a NAT router has changed.
     func endpoint(of id: NodeID, answering source: SocketAddress, at now: Instant) -> SocketAddress
     {
-        guard let own = self[id]?.endpoints, own.contains(source),
-            let usual = endpoint(of: id, at: now), usual.host == source.host || own.contains(usual)
+        guard self[id]?.endpoints.contains(source) == true, let usual = endpoint(of: id, at: now),
+            usual.host == source.host
         else { return source }
         return usual
     }
@@ -284,6 +307,15 @@ struct PeerDirectory: Hashable, Sendable {
         return true
     }
 
+    /// Returns whether an ICMP error from `endpoint` means that the peer is not running.
+    ///
+    /// A peer that is moving, or whose name has several addresses, may answer at another one.
+    func isRefusalConclusive(from endpoint: SocketAddress, of id: NodeID, at now: Instant) -> Bool {
+        guard let entry = self[id] else { return false }
+        let hasOneAddress = entry.alternateEndpoints.isEmpty && entry.endpoints.count <= 1
+        return hasOneAddress || self.endpoint(of: id, at: now) == endpoint
+    }
+
     /// Records that a peer's host refused a datagram because no process is listening on the port.
     mutating func recordConnectionRefused(by id: NodeID, at now: Instant) {
         self[id]?.lastRefusalTime = now
@@ -323,6 +355,12 @@ struct PeerDirectory: Hashable, Sendable {
         at now: Instant
     ) {
         guard let index = index(of: id) else { return }
+        if entries[index].lastHeardTime == nil { isBookOutdated = true }
+        if entries[index].needsLookup, canReach(source),
+            entries[index].prefer(source, Answer(time: now, disk: disk), isMember: isMember)
+        {
+            isBookOutdated = true
+        }
         entries[index].disk = disk
         entries[index].recordContact(from: source, at: now)
         if isMember { entries[index].postponeLookup(at: now) }

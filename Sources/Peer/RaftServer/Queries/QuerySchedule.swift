@@ -13,6 +13,8 @@ struct QuerySchedule: Hashable, Sendable {
         case logs
         /// Whether a member that has not been heard recently is reachable.
         case path(NodeID)
+        /// At which of their addresses the silent members answer.
+        case addresses
         /// Which disk ids and membership records the other peers have.
         case records
         /// Whether new machines are about to bootstrap a second cluster.
@@ -64,6 +66,7 @@ extension RaftServer {
             switch topic {
             case .logs: queryPeerLogs(&step)
             case .path(let peer), .rememberedTerm(let peer): sendProbe(to: peer, &step)
+            case .addresses: probeMemberAddresses(&step)
             case .records: queryMembershipRecords(&step)
             case .newMachines: announceClusterToNewMachines(&step)
             }
@@ -75,6 +78,12 @@ extension RaftServer {
         var open: [QuerySchedule.OpenQuery] = []
         for peer in connectivityChecks.peersToProbe(at: now) {
             open.append(.init(topic: .path(peer), interval: ConnectivityChecks.probeInterval))
+        }
+        if !memberAddressesToProbe(at: now).isEmpty {
+            open.append(
+                .init(
+                    topic: .addresses, interval: PeerDirectory.addressProbeInterval,
+                    delaysFirstAttempt: true))
         }
         if !knowsEveryMachine {
             // Delay the first round, so that an ordinary failover is over before any query is sent.

@@ -131,18 +131,20 @@ extension RaftServer {
     /// Another machine may be using the same peer id. The probe is therefore signed in a separate
     /// session, not in the regular session for that id.
     private mutating func announceCluster(_ target: PeerEndpoint, _ step: inout ServerStep) {
-        let probe = Datagram.peer(
-            from: node.id, to: target.id, sequence: node.sequenceNumber(at: step.now),
-            fillInNonRaftFields(
-                .probe(Probe(term: node.durable.term)), to: target.id, at: step.now),
-            configuration: advertisedConfiguration)
-        guard let bytes = try? codec.encode(probe, maximumBytes: maximumMessageBytes) else {
-            return
-        }
+        guard let bytes = encodeProbe(to: target.id, at: step.now) else { return }
         var session = authentication.authenticator?.makeSession(
             withForeignPeer: target.id.number, using: &step.secrets)
         enqueueImmediateDatagram(
             session?.sign(bytes, at: step.now - .zero) ?? bytes, to: target.endpoint, &step)
+    }
+
+    /// Returns an unsigned probe for a peer.
+    mutating func encodeProbe(to peer: NodeID, at now: Instant) -> [UInt8]? {
+        let probe = Datagram.peer(
+            from: node.id, to: peer, sequence: node.sequenceNumber(at: now),
+            fillInNonRaftFields(.probe(Probe(term: node.durable.term)), to: peer, at: now),
+            configuration: advertisedConfiguration)
+        return try? codec.encode(probe, maximumBytes: maximumMessageBytes)
     }
 }
 

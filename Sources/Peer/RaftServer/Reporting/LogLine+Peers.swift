@@ -12,11 +12,15 @@ extension RaftNode {
 }
 
 extension LogLine {
-    static func nameLookupFailed(_ peer: NodeID, _ address: String, _ reason: String) -> LogLine {
-        LogLine(
+    static func nameLookupFailed(
+        _ peer: NodeID, _ address: String, _ reason: String, using remembered: SocketAddress?
+    ) -> LogLine {
+        let consequence =
+            remembered.map { "using \($0.hostText), where it last answered" } ?? "retrying"
+        return LogLine(
             .warning, "nameUnknown",
             [.otherPeer(peer), .text("address", address), .detail(reason)],
-            "peer \(peer) at \(address) has no address yet: \(reason); retrying")
+            "peer \(peer) at \(address) has no address yet: \(reason); \(consequence)")
     }
 
     static func nameResolved(

@@ -133,8 +133,8 @@ extension LogLine {
         LogLine(
             .error, "addressLost", [.text("address", "\(endpoint)")],
             "this machine no longer has the address \(endpoint.hostText), so no other peer can reach "
-                + "this one: give the machine that address again, or correct its name or "
-                + "cluster.json on all machines")
+                + "this one: give the machine that address again, or tell the cluster its new "
+                + "one with raftctl update --move")
     }
 
     static func evenMemberCount(_ advice: String) -> Self {

@@ -80,6 +80,7 @@ extension RaftServer {
     package var isReadyToExit: Bool { lifecycle == .stopping(.readyToExit) }
 
     mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
+        recordListenAddresses([startup.endpoint] + startup.otherEndpoints)
         step.log(startup.repairs.map { .dataDirectoryRepaired($0) })
         step.log(.startedListening(startup, settings, saved: node.durable))
         step.log(settings.logDamage.map { .logDamaged($0) })

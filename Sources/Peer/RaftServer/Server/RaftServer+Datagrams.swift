@@ -242,10 +242,8 @@ extension RaftServer {
     /// has died.
     mutating func handleConnectionRefused(by endpoint: SocketAddress, _ step: inout ServerStep) {
         counters.unsent[.refused, default: 0] += 1
-        guard let peer = peers.peer(at: endpoint) else { return }
-        // A peer that is moving may still answer at its other address.
-        guard
-            !peers.movingPeers.contains(peer) || peers.endpoint(of: peer, at: step.now) == endpoint
+        guard let peer = peers.peer(at: endpoint),
+            peers.isRefusalConclusive(from: endpoint, of: peer, at: step.now)
         else { return }
         peers.recordConnectionRefused(by: peer, at: step.now)
         stepNode(.connectionRefused(by: peer), &step)

@@ -57,6 +57,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var electionTimeoutSaver: ElectionTimeoutSaver
     var diskHealth = DiskHealth()
     var snapshotSchedule = SnapshotSchedule()
+    var addressBookSave: AddressBookSaveState
+
     /// The state of the repair of a damaged log.
     ///
     /// The value is `nil` if the log is intact.
@@ -156,6 +158,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let record = settings.record {
             peers.rebuildEntries(listed: settings.peers, record, without: settings.id, at: now)
         }
+        let book = AddressBook(settings.addressBook.entries, floatingHosts: settings.floatingHosts)
+        peers.restoreAddresses(from: book, settings.record, ownID: settings.id)
+        addressBookSave = AddressBookSaveState(settings)
         membersPolicy = MembersPolicy(for: node, at: now)
         recordExchange = MembershipRecordExchange(at: now)
         wallClock = WallClockReading(seconds: 0, readTime: now)
@@ -218,7 +223,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .started(let startup): handleStartup(startup, &step)
         case .datagram(let datagram): return receive(datagram, &step)
         case .refused(let endpoint): handleConnectionRefused(by: endpoint, &step)
-        case .socketFamilyChanged(let family): peers.family = family
+        case .listenAddressesChanged(let addresses, let family):
+            peers.family = family
+            recordListenAddresses(addresses)
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
             guard step.now >= node.deadline, repair == nil else { break }
@@ -254,23 +261,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .keysRefused(let reason):
             reloadState.areKeysRefused = true
             step.log(.keysRefused(reason, authentication.signingKey))
-        case .resolved(let id, let endpoints)
-        where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
-            _ = reloadState.peersOfRefusedFile?.storeLookupResult(
-                id, endpoints: endpoints, at: step.now)
-        case .lookupFailed(let id, _) where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
-            _ = reloadState.peersOfRefusedFile?.recordLookupFailure(of: id, at: step.now)
-        case .resolved(let id, let endpoints):
-            if peers.storeLookupResult(id, endpoints: endpoints, at: step.now),
-                let name = peers.address(of: id),
-                name != "\(endpoints[0])"
-            {
-                step.log(.nameResolved(id, name, endpoints))
-            }
-        case .lookupFailed(let id, let reason):
-            if peers.recordLookupFailure(of: id, at: step.now) {
-                step.log(.nameLookupFailed(id, peers.address(of: id) ?? "", reason))
-            }
+        case .resolved(let id, let endpoints): handleLookup(of: id, found: endpoints, &step)
+        case .lookupFailed(let id, let reason): handleFailedLookup(of: id, reason, &step)
         }
         return nil
     }
@@ -313,6 +305,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         updateClusterHealth(&step)
         if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
         step.output.actions.memory = memoryTracker.updateMemory(from: node, at: step.now)
+        saveAddressBookIfNeeded(&step)
     }
 
     /// Copies the state of the step's random number generator back into the caller's generator.

@@ -22,8 +22,8 @@ package enum ServerInput: Hashable, Sendable {
     /// A datagram could not be sent, or was returned for a reason other than a closed port.
     case undelivered(SendFailure)
 
-    /// The host has moved its sockets to other addresses, and can now reach this address family.
-    case socketFamilyChanged(SocketAddress.Family)
+    /// The host has moved its sockets to these addresses, and can now reach this address family.
+    case listenAddressesChanged([SocketAddress], reaching: SocketAddress.Family)
 
     /// Time has passed.
     ///

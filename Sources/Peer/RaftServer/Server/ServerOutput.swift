@@ -116,6 +116,11 @@ package struct ServerActions: Hashable, Sendable {
     /// No action waits for this save.
     package internal(set) var memory: ClusterMemory?
 
+    /// The addresses at which the members have last answered, if they are due to be saved.
+    ///
+    /// No action waits for this save.
+    package internal(set) var addressBook: AddressBook?
+
     package internal(set) var logLevel: LogLevel?
 
     @usableFromInline package init() {}

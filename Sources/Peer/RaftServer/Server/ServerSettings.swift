@@ -31,6 +31,12 @@ package struct ServerSettings: Hashable, Sendable {
     /// replied.
     package var memory = ClusterMemory()
 
+    /// The saved addresses at which the members have last answered.
+    package var addressBook = AddressBook()
+
+    /// The floating addresses of the service, which lookups may return but no peer listens at.
+    package var floatingHosts: [SocketAddress.Host] = []
+
     /// How long the peer must refrain from voting after a restart, because of a promise that it may
     /// have made to a leader.
     ///

@@ -1,3 +1,4 @@
+package import Raft
 package import RaftPOSIX
 internal import RaftCommandLine
 
@@ -103,6 +104,13 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         else { return false }
         let isOnlyAddress = own.isPermanent && localAddresses == [own]
         return peers.contains(where: own.networkContains) || isOnlyAddress
+    }
+
+    /// Returns the error that this address belongs to a peer.
+    package func conflictError(with peer: NodeID, mayBeTransient: Bool = false) -> ResourceError {
+        ResourceError(
+            "--floating-ip \(host) is the address of peer \(peer): choose an address that no "
+                + "machine has", mayBeTransient: mayBeTransient)
     }
 
     /// Whether this is the broadcast address of its IPv4 network, which is the network's last

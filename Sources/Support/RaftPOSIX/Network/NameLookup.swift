@@ -37,6 +37,11 @@ package struct ResolveError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The resolver's error message, such as `Name or service not known`.
     package let reason: String
 
+    package init(host: String, reason: String) {
+        self.host = host
+        self.reason = reason
+    }
+
     /// A one-line message, such as `peer7.example: Name or service not known`.
     package var description: String { "\(host): \(reason)" }
 }
