@@ -53,7 +53,8 @@ extension BackupReader {
     fileprivate static func readLines(from path: String) throws -> [BackupLine] {
         var reader = BackupReader(of: path)
         do {
-            let file = try path == "-" ? FileDescriptor.standardInput() : FileDescriptor(reading: path)
+            let file =
+                try path == "-" ? FileDescriptor.standardInput() : FileDescriptor(reading: path)
             while let bytes = try file.readNextChunk() { try reader.parseChunk(bytes) }
         } catch let error as SystemError {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")

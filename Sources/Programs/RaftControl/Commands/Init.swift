@@ -104,6 +104,8 @@ extension Command {
         let setup = try request.makeValidatedSetup(on: installation)
         let id = setup.id
         try setup.rejectUnsupportedUnits()
+        try setup.checkThatNoName(resolvesTo: setup.service.options.addresses)
+        try setup.checkThatNoNameIsMulticast()
         if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")

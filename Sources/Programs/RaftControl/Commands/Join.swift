@@ -34,7 +34,8 @@ extension Command {
                 stuck. The default --timeout for this is 10s.
 
                 join changes nothing if the invitation is truncated, is older than the last one, or
-                comes from another cluster with the same name. It also refuses a new health check
+                comes from another cluster with the same name, or if it disagrees with this
+                machine's data about who or where the machine is. It also refuses a new health check
                 that fails while the service runs here. It does not try a check that mentions a new
                 floating address, a RAFT_ variable or raftctl.
                 """,
@@ -67,6 +68,20 @@ extension Command {
     }
 }
 
+extension Installation {
+    /// Throws if this machine's data and an invitation disagree about who or where the machine is.
+    fileprivate func checkIdentity(against invitation: Invitation) throws {
+        guard installedState.owner != nil else { return }
+        let file = try invitation.files.configuration(at: paths)
+        var check = try IdentityCheck(
+            on: self, names: file.peers.map(\.address),
+            services: [invitation.files.service, configuredService].compactMap(\.self))
+        try check.checkThatDataIsNoCopy(alsoAskingAt: file)
+        try check.checkThatDataMatches(
+            file, source: "the invitation", place: "on the inviting machine")
+    }
+}
+
 extension CommandContext {
     /// Checks an invitation, installs its files, and starts or reloads this machine's peer.
     ///
@@ -79,6 +94,7 @@ extension CommandContext {
         if let blocker = installation.installedState.reasonToReject(invitation) {
             throw CommandError(blocker)
         }
+        try installation.checkIdentity(against: invitation)
         let setup = try installation.validateSetup(invitation.files)
         let untriedCheckNotice = try verifyNewHealthCheck(of: setup, on: installation, view)
         let facts = try installation.readMachineFacts(for: setup)

@@ -35,7 +35,8 @@ extension Command {
                 Use --undo to go back to a machine without the cluster. On the only remaining
                 member, it enables and starts the service's units again. On a machine that is no
                 longer a member, it leaves them stopped. If this machine is still one of several
-                members, it changes nothing and exits with 1.
+                members, or is a clone whose original still answers, it changes nothing and exits
+                with 1.
                 """,
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
@@ -60,7 +61,10 @@ extension Command {
         let view = try? context.makeClient().fetchClusterView(until: .now + .seconds(1))
         let executor = SetupExecutor(installation: installation, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
+        var identity = try IdentityCheck(on: installation, names: [])
+        let noteAboutOriginal = try identity.checkThatDataIsNoCopy()
         try context.checkUndoIsAllowed(installedState, view)
+        if let noteAboutOriginal { try context.console.write(lines: [noteAboutOriginal]) }
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(

@@ -40,6 +40,10 @@ extension Command {
                 machines, list all of them. A machine keeps its id, even if you remove it and add it
                 again later. A command after -- replaces --unit, and --unit replaces a command.
 
+                A new name in the list is a new machine. If a machine has only a new name or
+                address, use --move instead of a list, before or after the machine has moved. update
+                refuses a move to a clone whose original still answers.
+
                 update changes only this machine, so it works without a majority. It writes the
                 files, enables raftd@NAME, and reloads the peer if it is running. It removes the
                 links that start the service's units at boot, because the cluster starts those
@@ -58,19 +62,21 @@ extension Command {
                 outdated gate, the drop-in that keeps a unit from starting on any machine but the
                 leader.
                 """,
-            flags: ClusterFileEditor.flags + [.without, .untriedCheck, .dryRun, .ignoredForce]
-                + ServiceOptions.flags,
+            flags: ClusterFileEditor.flags
+                + [.move, .without, .untriedCheck, .dryRun, .ignoredForce] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
             trailingArguments: .init(
                 "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromJoinAndUpdate,
             examples: [
                 "raftctl update web db1 db2 db3 db4 db5",
+                "raftctl update web --move 10.0.1.13=10.0.1.23",
                 "raftctl update web --floating-ip 10.0.1.98/24 --without check-command",
             ])
     ) { baseContext in
         let arguments = baseContext.arguments
         try arguments.validateRemovedSettings()
+        _ = try arguments.parseMoves()
         let installation = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
         let oldFiles = try installation.readSharedFiles()
@@ -82,10 +88,9 @@ extension Command {
         let view = try client.fetchClusterView(
             until: context.withDefaultTimeout(.seconds(1)).withFreshDeadline.deadline)
 
-        let changingFlags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
-        let listsMachines = arguments.operands.count > 1
-        let givesCommand = arguments.trailingArguments != nil
-        if listsMachines || givesCommand || changingFlags.contains(where: arguments.has) {
+        if arguments.operands.count > 1 || arguments.has(.move)
+            || !arguments.changedSettings.isEmpty
+        {
             return try context.applyUpdate(to: oldFiles, on: installation, view)
         }
         let currentSettings = ["raftctl update", installation.paths.name] + oldFiles.shellArguments
@@ -174,10 +179,16 @@ extension CommandContext {
     ) throws -> ExitStatus {
         let installedState = installation.installedState
         let oldConfiguration = try loadConfiguration()
-        let files = try filesWithOptionsApplied(to: old, installedState)
+        let moves = try ClusterFileEditor(old.clusterFileText).requestedMoves(
+            arguments, installedState.record,
+            members: installedState.voters + (view.newestMembershipReport?.members ?? []))
+        let files = try filesWithOptionsApplied(to: old, moves, installedState)
 
         // Check that this machine and the cluster can use the new files.
-        let setup = try installation.validateSetup(files)
+        let addressUpdate = try AddressUpdate(
+            from: old, to: files, moves: moves, otherArguments: arguments.changedSettings,
+            on: installation, view)
+        let setup = try installation.validateSetup(files, checking: addressUpdate.checkableFiles)
         let facts = try installation.readMachineFacts(for: setup)
         let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
@@ -187,7 +198,12 @@ extension CommandContext {
         try installation.checkNewPort(
             in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
         try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
-        try setup.checkFloatingIPsAreUnused(exceptThoseOf: old.service, view)
+        try setup.checkThatNoNameIsMulticast(
+            except: old.service.options.addresses.isEmpty
+                ? [] : oldConfiguration.peers.map(\.address))
+        try setup.checkFloatingIPsAreUnused(
+            exceptThoseOf: old.service, view,
+            isOnFinalNetwork: !addressUpdate.pendingMoves.contains { $0.id == setup.id })
         let healthCheckLines = try tryNewHealthCheck(
             of: setup, replacing: old.service, on: installation, view)
 
@@ -204,7 +220,8 @@ extension CommandContext {
             replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
         let rolloutPlan = RolloutPlan(
             ownID: outcome.id, view: view, file: setup.configuration,
-            peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty)
+            peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty,
+            displacedPeers: addressUpdate.displacedPeers)
         let rollout = RolloutInstructions(
             name: installation.paths.name, plan: rolloutPlan,
             isCheckWaived: arguments.has(.untriedCheck),
@@ -218,7 +235,8 @@ extension CommandContext {
             hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
         let differences = outcome.isChanged ? outcome.differences : [unchanged]
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
-        var lines = (differences + healthCheckLines + warnings).map(\.printable)
+        var lines = (differences + healthCheckLines + warnings + addressUpdate.notes).map(
+            \.printable)
         if isDryRun { lines += plan.dryRunLines(installation.paths) }
         lines += remainingWorkLines(after: outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }
@@ -228,7 +246,7 @@ extension CommandContext {
     /// Returns a copy of the files with the options of `raftctl update` applied, without writing
     /// anything.
     private func filesWithOptionsApplied(
-        to old: SharedClusterFiles, _ installedState: InstalledClusterState
+        to old: SharedClusterFiles, _ moves: [MachineMove], _ installedState: InstalledClusterState
     )
         throws -> SharedClusterFiles
     {
@@ -236,7 +254,8 @@ extension CommandContext {
         var editor = ClusterFileEditor(old.clusterFileText)
         editor.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
         files.clusterFileText =
-            try editor.editedText(applying: arguments, installedState.record) ?? old.clusterFileText
+            try editor.editedText(applying: arguments, installedState.record, moves: moves)
+            ?? old.clusterFileText
         files.service = try old.service.applying(arguments)
         return files
     }
@@ -247,7 +266,7 @@ extension CommandContext {
         -> [String]
     {
         var lines: [String] = []
-        if !outcome.wasPeerRunning {
+        if !outcome.wasPeerRunning, !rollout.plan.displacedPeers.contains(outcome.id) {
             lines.append("The peer is stopped here; run systemctl start raftd@\(rollout.name)")
         }
         lines += rollout.warnings
@@ -307,36 +326,6 @@ extension ValidatedSetup {
             return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
         }.map(\.id)
     }
-
-    /// Throws if a new floating address is already in use, on this machine or on another one.
-    ///
-    /// Addresses that the cluster itself uses are not checked. These are the addresses in `old`,
-    /// and those that the peers report in `view`. The two can differ, because a peer keeps a
-    /// removed address until it is restarted.
-    fileprivate func checkFloatingIPsAreUnused(
-        exceptThoseOf old: ServiceDefinition, _ view: ClusterView
-    )
-        throws
-    {
-        let clusterAddresses =
-            old.options.addresses.map(\.host)
-            + view.reports.compactMap(\.command?.addresses).flatMap {
-                $0.split(separator: " ").map(String.init)
-            }
-        let runsService = service == files.service
-        for address in files.service.options.addresses
-        where !clusterAddresses.contains(address.host) {
-            // A witness votes but never runs the service. It may be on another network, where it
-            // cannot test the address.
-            guard runsService || address.problem == nil else { continue }
-            guard
-                let conflictingMachine = address.isAssignedLocally
-                    ? "this machine"
-                    : try address.probeForAddressConflict().map({ "another machine (\($0))" })
-            else { continue }
-            throw CommandError("\(conflictingMachine) has \(address.host) already")
-        }
-    }
 }
 
 extension Installation {
@@ -392,6 +381,13 @@ extension PeerAddress {
 }
 
 extension ParsedArguments {
+    /// The options of `update` that change settings other than the machines, quoted for a shell.
+    fileprivate var changedSettings: [String] {
+        let flags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
+        let command = trailingArguments.map { ["--"] + $0 } ?? []
+        return (reconstructedArguments(for: flags) + command).map(\.shellQuoted)
+    }
+
     /// The names that were given to `--without`, with any leading dashes removed.
     var removedSettingNames: [String] { values(.without).map { String($0.drop { $0 == "-" }) } }
 

@@ -6,6 +6,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftVerdict
+internal import RaftWire
 
 /// The parsed arguments, the console and the deadline that a `raftctl` command runs with.
 ///
@@ -128,7 +129,11 @@ struct CommandContext {
     /// Loads the cluster file and the keys, and returns a client for querying the peers.
     func makeClient() throws -> ClusterClient {
         let configuration = try loadConfiguration()
-        return try ClusterClient(configuration, keys: loadKeys(for: configuration))
+        let book = SetupPaths(clusterFile: configuration.fileName).map {
+            AddressBook(in: $0.dataDirectory)
+        }
+        return try ClusterClient(
+            configuration, keys: loadKeys(for: configuration), book: book ?? AddressBook())
     }
 
     /// Loads the authentication keys from `--key-file`, or by default from the path in the cluster

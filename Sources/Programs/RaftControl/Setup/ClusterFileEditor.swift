@@ -38,9 +38,19 @@ struct ClusterFileEditor {
 
     init(_ text: String) { json = (try? JSONParser.parseValue(text.systemBytes)) ?? .null }
 
-    private var peers: [JSONValue] {
+    var text: String { json.clusterFileText }
+
+    var peers: [JSONValue] {
         get { json["peers"]?.elements ?? [] }
         set { json["peers"] = .list(newValue) }
+    }
+
+    var formerPeers: [JSONValue] {
+        get { json[Self.formerPeersKey]?.elements ?? [] }
+        set {
+            guard newValue != formerPeers else { return }
+            json[Self.formerPeersKey] = newValue.isEmpty ? nil : .list(newValue)
+        }
     }
 
     /// The lower bound of the election timeout in the cluster file, in milliseconds.
@@ -55,15 +65,17 @@ struct ClusterFileEditor {
     ///
     /// The result is `nil` if the arguments change nothing. `record` is the cluster membership that
     /// this machine has saved. The peer ids in `record` are taken, so a new machine never gets one
-    /// of them.
-    func editedText(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
-        throws(UsageError) -> String?
-    {
+    /// of them. `moves` come first, so the other arguments use the machines' new names.
+    func editedText(
+        applying arguments: ParsedArguments, _ record: MembershipRecord? = nil,
+        moves: [MachineMove] = []
+    ) throws(UsageError) -> String? {
         var new = self
+        new.apply(moves, record)
         try new.setTiming(arguments)
         try new.setMachines(arguments, record)
         try new.setPriorities(arguments)
-        return new.json == json ? nil : new.json.clusterFileText
+        return new.json == json ? nil : new.text
     }
 
     /// Sets the election timeout from `--election-timeout`.
@@ -113,8 +125,7 @@ struct ClusterFileEditor {
         }
         guard Set(new) != Set(peers) else { return }
         peers = new
-        let removed = known.filter { !new.map(\.id).contains($0.id) }
-        json[Self.formerPeersKey] = removed.isEmpty ? nil : .list(removed)
+        formerPeers = known.filter { !new.map(\.id).contains($0.id) }
     }
 
     /// Returns a JSON entry for every peer that the cluster has ever had.
@@ -122,11 +133,11 @@ struct ClusterFileEditor {
     /// The entries come from the cluster file's current and former peers, and from the saved
     /// membership in `record`. If the operator has deleted a peer from the file by hand, only
     /// `record` still has it.
-    private func allKnownPeers(including record: MembershipRecord?) -> [JSONValue] {
+    func allKnownPeers(including record: MembershipRecord?) -> [JSONValue] {
         let recorded =
             record?.members.map { JSONValue(id: $0.id.number, address: $0.address) } ?? []
         var ids: Set<UInt64?> = [nil]
-        return (peers + (json[Self.formerPeersKey]?.elements ?? []) + recorded)
+        return (peers + formerPeers + recorded)
             .filter { ids.insert($0.id).inserted }
     }
 
@@ -240,11 +251,11 @@ extension JSONValue {
         self["address"] = .string(address)
     }
 
-    fileprivate var id: UInt64? { self["id"]?.number }
+    var id: UInt64? { self["id"]?.number }
     /// The host of this peer entry, quoted for a shell.
-    fileprivate var host: String { address?.host.shellQuoted ?? "" }
+    var host: String { address?.host.shellQuoted ?? "" }
 
-    fileprivate var address: PeerAddress? {
+    var address: PeerAddress? {
         get { try? PeerAddress(self["address"]?.text ?? "") }
         set { if let newValue, newValue != address { self["address"] = .string("\(newValue)") } }
     }
@@ -258,7 +269,7 @@ extension JSONValue {
 }
 
 extension PeerAddress {
-    fileprivate init?(host: String, port: UInt16) {
+    init?(host: String, port: UInt16) {
         try? self.init(
             host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)")
     }
@@ -272,7 +283,7 @@ extension ParsedArguments {
     /// Parses a MACHINE argument, which is a host name or an IP address.
     ///
     /// The port of the result is only a placeholder.
-    fileprivate func parseMachine(_ word: String) throws(UsageError) -> PeerAddress {
+    func parseMachine(_ word: String) throws(UsageError) -> PeerAddress {
         if let address = PeerAddress(host: word, port: 1) { return address }
         throw usageError("a machine is a name or an address without a port, not \(word.printable)")
     }

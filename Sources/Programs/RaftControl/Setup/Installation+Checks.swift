@@ -9,23 +9,27 @@ internal import RaftResources
 extension Installation {
     /// Finds this machine's peer in the given cluster file, and verifies that the machine can run
     /// that peer and its service.
-    func validateSetup(_ files: SharedClusterFiles) throws -> ValidatedSetup {
+    ///
+    /// If `checked` is given, `raftd --check` judges those files instead.
+    func validateSetup(_ files: SharedClusterFiles, checking checked: SharedClusterFiles? = nil)
+        throws -> ValidatedSetup
+    {
         let state = installedState
-        let file = try ClusterConfiguration(
-            json: files.clusterFileText.systemBytes, fileName: paths.clusterFile)
+        let file = try files.configuration(at: paths)
         let id = try ownID(in: file, owner: state.owner)
         // A peer that the cluster file no longer lists may still be the leader, so it keeps its
         // recorded priority until it has left.
         let priority = file.peer(id)?.priority ?? state.record?[id]?.priority ?? 0
         return try validateSetup(
-            files, file, as: id, running: files.service.forPeer(withPriority: priority))
+            files, file, as: id, running: files.service.forPeer(withPriority: priority),
+            checking: checked)
     }
 
     /// Verifies that this machine can run the peer `id` with the given files and service, and
     /// returns what has to be installed.
     func validateSetup(
         _ files: SharedClusterFiles, _ configuration: ClusterConfiguration, as id: NodeID,
-        running service: ServiceDefinition
+        running service: ServiceDefinition, checking checked: SharedClusterFiles? = nil
     ) throws -> ValidatedSetup {
         if let program = service.options.command.first, program.contains("/"), program.first != "/"
         {
@@ -37,7 +41,9 @@ extension Installation {
         files.service = files.service.resolvingUnitAliases
         let service = service.resolvingUnitAliases
         let line = try validatedExecStartLine()
-        let warnings = try runPreflightCheck(files, service, with: line.program)
+        let checkedService = service == files.service ? checked?.service.resolvingUnitAliases : nil
+        let warnings = try runPreflightCheck(
+            checked ?? files, checkedService ?? service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
         // A unit with the gates of two clusters could only run while the same machine leads both
         // clusters.

@@ -104,7 +104,13 @@ final class Installation {
 
     /// Returns the id of the peer's main process, or `nil` if the peer is not running.
     func peerProcessID() throws -> ProcessID? {
-        CInt(try unitProperty("MainPID")).flatMap(ProcessID.init)
+        // A process that only waits for its next attempt to start is no peer.
+        if FailedStartMarker(in: paths.dataDirectory).exists,
+            try unitProperty("ActiveState") == "activating"
+        {
+            return nil
+        }
+        return CInt(try unitProperty("MainPID")).flatMap(ProcessID.init)
     }
 
     /// Returns a property of a systemd unit, as `systemctl show` reports it.

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftPOSIX
 internal import RaftResources
 internal import RaftWire
 
@@ -29,6 +30,17 @@ struct SetupPaths {
     /// The path of a temporary systemd drop-in that keeps the peer's `User=` unchanged until the
     /// peer restarts.
     var dropInUntilRestart: String { "/run/systemd/system/\(peerUnit).d/60-until-restart.conf" }
+}
+
+extension SetupPaths {
+    /// Returns the paths of the cluster that has the given file, or `nil` unless that file is
+    /// `/etc/raft/NAME.json`.
+    init?(clusterFile path: String) {
+        self.init(name: String((path.split(separator: "/").last ?? "").dropLast(".json".count)))
+        guard FileUtilities.realPath(path) == FileUtilities.realPath(clusterFile) else {
+            return nil
+        }
+    }
 }
 
 /// The files and data that one cluster has on this machine.

@@ -29,11 +29,14 @@ struct SharedClusterFiles: Equatable {
         ClusterFileEditor(clusterFileText).shellArguments + service.shellArguments
     }
 
-    /// Describes the settings that were removed or added since `old`, with one line per setting.
+    /// Describes the settings that were moved, removed or added since `old`, with one line per setting.
     func differences(from old: SharedClusterFiles) -> [String] {
+        let moves = moves(since: old)
+        let old = old.applying(moves)
         let oldSettings = old.shellArguments + ClusterFileEditor(old.clusterFileText).otherSettings
         let newSettings = shellArguments + ClusterFileEditor(clusterFileText).otherSettings
-        return oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
+        return moves.map { "Moved: \($0.old.host) to \($0.new.host)" }
+            + oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
             + newSettings.filter { !oldSettings.contains($0) }.map { "Added: \($0)" }
             + (keyFileText == old.keyFileText ? [] : ["Replaced: the key file"])
     }

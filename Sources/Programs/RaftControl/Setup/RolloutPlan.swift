@@ -7,7 +7,7 @@ internal import RaftWire
 /// Orders the steps that carry the result of `raftctl update` to the other machines.
 ///
 /// 1. Invite every other machine, starting with the leader. This installs the files and reloads the
-///    peers.
+///    peers. Machines that a move has taken out of the cluster come first, and restart at once.
 /// 2. If the list of machines has changed, wait for the membership change, or recover from a lost
 ///    majority.
 /// 3. Restart the peers for which a reload is not enough. The followers go first, and the leader
@@ -48,9 +48,14 @@ struct RolloutPlan {
     /// Whether the cluster has a service after the change.
     let hasService: Bool
 
+    /// The peers with a new name or address that are down, or will be when the steps are run.
+    var displacedPeers: [NodeID] = []
+
     var leader: NodeID? { view.leaderReport?.id }
     private var listedPeers: [NodeID] { file.peers.map(\.id) }
-    private var answeringPeers: [NodeID] { view.reports.map(\.id) }
+    private var answeringPeers: [NodeID] {
+        view.reports.map(\.id).filter { !displacedPeers.contains($0) }
+    }
     private var stayingPeers: [NodeID] { answeringPeers.filter(listedPeers.contains) }
     private var leavingPeers: [NodeID] { answeringPeers.filter { !listedPeers.contains($0) } }
 
@@ -71,7 +76,8 @@ struct RolloutPlan {
     /// `steps` leaves them out, so that they do not hold up the other machines.
     var silentMembers: [NodeID] {
         view.members.filter {
-            $0 != ownID && listedPeers.contains($0) && !answeringPeers.contains($0)
+            $0 != ownID && listedPeers.contains($0)
+                && !(answeringPeers + displacedPeers).contains($0)
         }
     }
 
@@ -81,7 +87,7 @@ struct RolloutPlan {
             $0.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) != nil
         }
         return hasOtherFile || view.membersDifferFromFile || !silentMembers.isEmpty
-            || stayingPeers.contains(where: peersNeedingRestart.contains)
+            || !displacedPeers.isEmpty || stayingPeers.contains(where: peersNeedingRestart.contains)
     }
 
     /// Returns whether the peer that sent `report` needs a restart to run the service with
@@ -114,11 +120,21 @@ struct RolloutPlan {
 
     private var invitations: [Step] {
         let others = (listedPeers + leavingPeers).filter {
-            $0 != ownID && !silentMembers.contains($0)
+            $0 != ownID && !(silentMembers + displacedPeers).contains($0)
         }
         // Only the leader can try a new health check. It goes first, so that it can reject a bad
         // check before the other machines install it.
-        return (others.filter { $0 == leader } + others.filter { $0 != leader }).map(Step.invite)
+        let order = others.filter { $0 == leader } + others.filter { $0 != leader }
+        return stepsForDisplacedPeers + order.map(Step.invite)
+    }
+
+    /// The steps that start the displaced peers at their new addresses.
+    ///
+    /// They come before the other invitations, because `join` refuses a clone, and the other peers
+    /// must not accept the new address before that.
+    private var stepsForDisplacedPeers: [Step] {
+        displacedPeers.filter { $0 == ownID }.map(Step.restart)
+            + displacedPeers.filter { $0 != ownID }.flatMap { [.invite($0), .restart($0)] }
     }
 
     private var membershipSteps: [Step] {
@@ -143,7 +159,8 @@ struct RolloutPlan {
 
     /// The peers that can lead after the change, because they are not witnesses, drained or silent.
     private var eligiblePeers: [NodeID] {
-        file.peers.filter { $0.priority != 0 }.map(\.id).filter { id in
+        file.peers.filter { $0.priority != 0 && !displacedPeers.contains($0.id) }.map(\.id).filter {
+            id in
             view.report(of: id).map { !$0.isDrained } ?? !view.members.contains(id)
         }
     }
@@ -171,7 +188,8 @@ struct RolloutPlan {
         }
         let order =
             preferred + followers.filter { !preferred.contains($0) } + due.filter { $0 == leader }
-        return draining(preferred, during: invitations + membershipSteps)
+        let settling: [Step] = displacedPeers.isEmpty || order.isEmpty ? [] : [.waitForLeader]
+        return draining(preferred, during: invitations + membershipSteps) + settling
             + order.flatMap(restartSteps)
     }
 

@@ -7,11 +7,14 @@ extension SharedClusterFiles {
     ///
     /// `update` keeps the options that are left out, so an added option needs `--without`.
     func argumentsToRevert(to old: SharedClusterFiles) -> [String] {
-        var arguments = machineArguments == old.machineArguments ? [] : old.machineArguments
+        let moves = old.moves(since: self)
+        let movedBack = applying(moves)
+        let isMoveEnough = movedBack.machineArguments == old.machineArguments
+        var arguments = isMoveEnough ? moves.map(\.shellArgument) : old.machineArguments
         // The command comes last, because everything after `--` belongs to it.
         for flag in (ClusterFileEditor.flags + ServiceOptions.flags).map(\.name) + ["--"] {
             let earlier = old.arguments(for: flag)
-            guard earlier != self.arguments(for: flag) else { continue }
+            guard earlier != movedBack.arguments(for: flag) else { continue }
             // Unlike the other flags, `--witness` adds to its earlier values.
             if earlier.isEmpty || flag == Flag.witness.name {
                 arguments.append("--without \(flag == "--" ? "command" : flag.dropFirst(2))")

@@ -1,0 +1,203 @@
+internal import Raft
+internal import RaftClient
+internal import RaftCommandLine
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftResources
+internal import RaftWire
+
+/// Checks that cluster files agree with the machines about who and where each machine is.
+///
+/// A machine is its data directory. So a moved machine must keep its id, and a copy of a data
+/// directory must never act as its original. Each check throws an error that ends with the commands
+/// that resolve the disagreement.
+struct IdentityCheck {
+    let state: InstalledClusterState
+
+    /// The cluster file that this machine has now, if it has a readable one.
+    let installed: ClusterConfiguration?
+
+    var whereabouts: Whereabouts
+
+    private var name: String { state.paths.name }
+    private var cluster: String { installed?.cluster ?? name }
+
+    /// The address under which this machine has known its data's owner so far.
+    private var ownAddress: PeerAddress? { Self.ownAddress(state, installed) }
+
+    private static func ownAddress(_ state: InstalledClusterState, _ file: ClusterConfiguration?)
+        -> PeerAddress?
+    {
+        guard let owner = state.owner else { return nil }
+        return file?.peer(owner)?.address
+            ?? state.record?[owner].flatMap { try? PeerAddress($0.address) }
+    }
+
+    /// Looks up the names that the checks need, which are this machine's own and the given ones.
+    ///
+    /// The floating addresses of `services` do not count as any machine's.
+    init(on installation: Installation, names: [PeerAddress], services: [ServiceDefinition] = [])
+        throws
+    {
+        let state = installation.installedState
+        let installed = try? ClusterConfiguration.load(state.paths.clusterFile)
+        var book = AddressBook(in: state.paths.dataDirectory)
+        book.floatingHosts += services.flatMap(\.options.addresses).map(\.address.host)
+        let own = [Self.ownAddress(state, installed)].compactMap(\.self)
+        self.state = state
+        self.installed = installed
+        whereabouts = try Whereabouts(of: own + names, book)
+    }
+
+    // MARK: Copies
+
+    /// The commands that take the cluster off a machine whose data directory is a copy.
+    private var commandsToClearCopy: String {
+        let data = state.paths.dataDirectory
+        return "raftctl leave \(name) && mv \(data) \(data).copy && raftctl leave \(name) --undo"
+    }
+
+    /// Returns the note for a command that goes on because a peer is silent at its old address.
+    static func noteAboutOriginals(of addresses: [PeerAddress]) -> String {
+        let hosts = addresses.map(\.host).joinedAsList(with: "and")
+        return "No peer answers at \(hosts). If a disk was copied from there, the original must "
+            + "never start again."
+    }
+
+    /// Throws if the owner of this machine's data answers from another machine.
+    ///
+    /// The owner is also looked for at its address in `file`.
+    ///
+    /// - Returns: A note for the operator if the owner has had another machine's address, where it
+    ///   is silent.
+    @discardableResult
+    mutating func checkThatDataIsNoCopy(alsoAskingAt file: ClusterConfiguration? = nil) throws
+        -> String?
+    {
+        guard let owner = state.owner, let ownAddress else { return nil }
+        let names = [ownAddress, file?.peer(owner)?.address].compactMap(\.self)
+        let elsewhere = names.flatMap { whereabouts.addresses(of: owner, formerly: $0) }
+            .filter { !whereabouts.isLocal($0) }
+        try whereabouts.ask(at: elsewhere, cluster: cluster)
+        if let original = whereabouts.otherMachine(running: owner, at: names) {
+            throw CommandError(
+                "this machine has the data of \(ownAddress.host), but that peer answers from "
+                    + "another machine, at \(original.hostText). So this machine is a clone, or was "
+                    + "replaced. To clear it, run here: \(commandsToClearCopy)")
+        }
+        let isKnownToBeHere = elsewhere.isEmpty && mayRunHere(at: ownAddress)
+        return isKnownToBeHere ? nil : Self.noteAboutOriginals(of: [ownAddress])
+    }
+
+    /// Throws if a machine that is said to move still answers, while another one has its new
+    /// address.
+    mutating func checkThatNoMoveLeadsToCopy(_ moves: [MachineMove]) throws {
+        try whereabouts.ask(about: moves, cluster: cluster)
+        for move in moves {
+            let old = move.old.host
+            let new = move.new.host
+            let clearing = "clear it by running there: \(commandsToClearCopy)"
+            switch whereabouts.state(of: move) {
+            case .oldIsSilent, .sameMachine, .newIsAbsent: continue
+            case .twoMachines:
+                throw CommandError(
+                    "\(old) still answers, and \(new) is another machine. If \(new) is a clone of "
+                        + "\(old), \(clearing)")
+            case .perhapsTwoMachines:
+                throw CommandError(
+                    "\(old) still answers, and \(new) seems to be another machine. If they are "
+                        + "one machine, run this command there. If \(new) is a clone of \(old), "
+                        + clearing)
+            }
+        }
+    }
+
+    // MARK: Machines that have moved without saying so
+
+    /// Returns whether this machine's peer could listen under the given name.
+    func mayRunHere(at address: PeerAddress) -> Bool {
+        whereabouts.book.addresses(of: "\(address)", found: whereabouts.resolved[address] ?? [])
+            .contains(where: whereabouts.isLocal)
+    }
+
+    /// Returns the other peer that `file` has on this machine in place of the data's owner.
+    private func impostor(in file: ClusterConfiguration) -> ClusterConfiguration.Peer? {
+        let here = file.peers.filter { whereabouts.isHere($0.address) }
+        return here.contains { $0.id == state.owner } ? nil : here.first
+    }
+
+    /// Throws if `file` takes this machine for another peer, or expects it at an address that it
+    /// does not have.
+    ///
+    /// `source` names the file in the error. `place` says where to run `raftctl update`.
+    func checkThatDataMatches(_ file: ClusterConfiguration, source: String, place: String) throws {
+        guard let owner = state.owner, let known = file.peer(owner)?.address ?? ownAddress else {
+            return
+        }
+        func advice(toMoveTo new: PeerAddress) -> String {
+            var command = [MachineMove(id: owner, old: known, new: new)].updateCommand(for: name)
+            if let other = file.peers.first(where: { $0.address == new && $0.id != owner }),
+                state.voters.contains(other.id)
+            {
+                command += " --move \(new.host.shellQuoted)=ITS-NEW-ADDRESS"
+            }
+            return "run this \(place), and then the commands that it prints: \(command)"
+        }
+        if let other = impostor(in: file) {
+            throw CommandError(
+                "this machine has the data of \(known.host), but \(source) takes it for "
+                    + "\(other.address.host). If its disk is a clone, clear it here with "
+                    + "\(commandsToClearCopy) first. If it is \(known.host) under a new name or "
+                    + "address, \(advice(toMoveTo: other.address))")
+        }
+        guard file.peer(owner) != nil, !mayRunHere(at: known),
+            let current = currentAddress(replacing: known, in: file)
+        else { return }
+        throw CommandError(
+            "\(source) expects this machine at \(known.host), which does not lead here. If that is "
+                + "only a matter of time, run this again later. If this machine is now "
+                + "\(current.host), \(advice(toMoveTo: current))")
+    }
+
+    /// Guesses the name or address under which the other machines can reach this one.
+    private func currentAddress(replacing old: PeerAddress, in file: ClusterConfiguration)
+        -> PeerAddress?
+    {
+        if let ownAddress, ownAddress != old, whereabouts.isHere(ownAddress) { return ownAddress }
+        if old.isName, let named = PeerAddress(host: ThisProcess.hostName ?? "", port: old.port),
+            named != old, (try? Whereabouts(of: [named], whereabouts.book))?.isHere(named) == true
+        {
+            return named
+        }
+        let routes = file.peers.flatMap { whereabouts.resolved[$0.address] ?? [] }
+            .compactMap(\.localSourceAddress)
+        return (routes + whereabouts.machineAddresses).first(where: whereabouts.book.mayRemember)
+            .flatMap { PeerAddress(host: $0.hostText, port: old.port) }
+    }
+
+    /// Returns the moves that a new list of machines mistakes for new machines.
+    ///
+    /// These are the newcomers in `file` that turn out to be listed members.
+    mutating func findHiddenMoves(in file: ClusterConfiguration) throws -> [MachineMove] {
+        guard let installed else { return [] }
+        let newcomers = file.peers.filter { installed.peer($0.id) == nil }
+        let addresses = newcomers.flatMap { whereabouts.resolved[$0.address] ?? [] }
+        try whereabouts.ask(at: addresses, cluster: cluster)
+        return newcomers.compactMap { newcomer in
+            let isThisMachine = impostor(in: file)?.id == newcomer.id
+            guard let id = isThisMachine ? state.owner : member(answeringAt: newcomer.address),
+                let old = installed.peer(id)?.address
+            else { return nil }
+            return MachineMove(id: id, old: old, new: newcomer.address)
+        }
+    }
+
+    /// Returns the member that answers at an address with the disk that it is known to have.
+    private func member(answeringAt address: PeerAddress) -> NodeID? {
+        whereabouts.resolved[address]?.compactMap { whereabouts.survey.reports[$0] }.first {
+            report in
+            let disk = report.configuration?.membershipHeader?.disk
+            return state.record?.hasVoter(report.id, disk: disk) ?? true
+        }?.id
+    }
+}

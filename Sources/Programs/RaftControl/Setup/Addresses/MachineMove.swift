@@ -1,0 +1,57 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftConfiguration
+
+extension Flag {
+    static let move = Flag(
+        "--move", .required("OLD=NEW"),
+        "give the machine OLD the name or address NEW; it keeps its id and its data; may be "
+            + "repeated")
+}
+
+/// A change of a machine's name or address, in which the machine keeps its id and its data.
+struct MachineMove: Equatable {
+    let id: NodeID
+    let old: PeerAddress
+    let new: PeerAddress
+
+    var reversed: MachineMove { MachineMove(id: id, old: new, new: old) }
+
+    /// The flag that asks for this move, quoted for a shell.
+    var shellArgument: String { "\(Flag.move.name) \("\(old.host)=\(new.host)".shellQuoted)" }
+}
+
+extension [MachineMove] {
+    /// Returns the `raftctl update` command that makes these moves.
+    func updateCommand(for name: String) -> String {
+        (["raftctl update \(name)"] + map(\.shellArgument)).joined(separator: " ")
+    }
+}
+
+extension ParsedArguments {
+    /// Parses the values of `--move`.
+    ///
+    /// The ports of the results are only placeholders.
+    func parseMoves() throws(UsageError) -> [(old: PeerAddress, new: PeerAddress)] {
+        guard !has(.move) || operands.count == 1 else {
+            throw usageError("give either --move or a list of machines")
+        }
+        var moves: [(old: PeerAddress, new: PeerAddress)] = []
+        for value in values(.move) {
+            let words = value.split(separator: "=", omittingEmptySubsequences: false)
+            guard words.count == 2, !words.contains("") else {
+                throw invalidValueError(
+                    for: .move, expected: "OLD=NEW, such as 10.0.1.13=10.0.1.23", found: value)
+            }
+            let old = try parseMachine(String(words[0]))
+            let new = try parseMachine(String(words[1]))
+            guard old != new else { throw usageError("\(old.host) is moved to itself") }
+            guard !moves.contains(where: { $0.old == old || $0.new == new }) else {
+                let repeated = moves.contains { $0.old == old } ? old : new
+                throw usageError("\(repeated.host) is named twice")
+            }
+            moves.append((old, new))
+        }
+        return moves
+    }
+}

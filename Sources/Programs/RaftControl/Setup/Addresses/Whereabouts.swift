@@ -1,0 +1,119 @@
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftWire
+
+/// Where some names lead from this machine, and which peers answer there.
+///
+/// A copy of a data directory has the same peer id, disk id and key as its original. The setup
+/// commands can only tell the two apart by seeing them on two machines.
+struct Whereabouts {
+    /// What can be seen of a machine that is said to move.
+    enum MoveState: Equatable {
+        /// The peer does not answer at its old address.
+        case oldIsSilent
+        /// The peer answers at its old address, and the new one leads to the same machine.
+        case sameMachine
+        /// The peer answers at its old address, and no machine has the new one yet.
+        case newIsAbsent
+        /// The peer answers at the given old address, and another machine has the new one.
+        case twoMachines(original: SocketAddress)
+        /// The peer answers at the given old address, and some remote machine has the new one.
+        case perhapsTwoMachines(original: SocketAddress)
+    }
+
+    var machineAddresses: [SocketAddress] = []
+
+    /// The usable results of the lookups.
+    var resolved: [PeerAddress: [SocketAddress]] = [:]
+
+    /// The addresses that this machine's peer remembers.
+    var book = AddressBook()
+
+    var survey = AddressSurvey()
+
+    /// The Ethernet addresses of the surveyed machines on this machine's own networks.
+    var hardwareAddresses: [SocketAddress: String] = [:]
+
+    /// Returns whether a name or an address leads to this machine.
+    func isHere(_ address: PeerAddress) -> Bool {
+        resolved[address]?.contains(where: isLocal) == true
+    }
+
+    func isLocal(_ address: SocketAddress) -> Bool { address.isLocal(among: machineAddresses) }
+
+    /// Returns the addresses that a peer had under the name `old`, as far as this machine knows.
+    func addresses(of id: NodeID, formerly old: PeerAddress?) -> [SocketAddress] {
+        (old.flatMap { resolved[$0] } ?? []) + book.entries.filter { $0.id == id }.map(\.address)
+    }
+
+    /// Returns the address of another machine on which the given peer answers, if there is one.
+    func otherMachine(running id: NodeID, at names: [PeerAddress]) -> SocketAddress? {
+        let addresses = names.flatMap { resolved[$0] ?? [] } + addresses(of: id, formerly: nil)
+        return survey.addresses(of: id, among: addresses).first { !isLocal($0) }
+    }
+
+    func state(of move: MachineMove) -> MoveState {
+        let answering = survey.addresses(
+            of: move.id, among: addresses(of: move.id, formerly: move.old))
+        guard !answering.isEmpty else { return .oldIsSilent }
+        guard let original = answering.first(where: { !isOnNewMachine($0, of: move) }) else {
+            return .sameMachine
+        }
+        if isHere(move.new) { return .twoMachines(original: original) }
+        guard resolved[move.new]?.contains(where: survey.hasMachine) == true else {
+            return .newIsAbsent
+        }
+        return isLocal(original)
+            ? .twoMachines(original: original) : .perhapsTwoMachines(original: original)
+    }
+
+    /// Returns whether one of a peer's old addresses belongs to the machine with its new name.
+    private func isOnNewMachine(_ address: SocketAddress, of move: MachineMove) -> Bool {
+        guard !isLocal(address), !isHere(move.new) else {
+            return isLocal(address) && isHere(move.new)
+        }
+        let old = resolved[move.old] ?? []
+        let new = resolved[move.new] ?? []
+        let hasSameName = old.contains(address) && old.contains(where: new.contains)
+        let hasSameInterface = hardwareAddresses[address].map { hardware in
+            new.contains { hardwareAddresses[$0] == hardware }
+        }
+        return new.contains(address) || hasSameName || hasSameInterface == true
+    }
+}
+
+extension Whereabouts {
+    /// How long to wait for a machine to react.
+    private static let timeout = Duration.seconds(1)
+
+    /// Looks up the names.
+    init(of names: [PeerAddress], _ book: AddressBook) throws {
+        let resolver = try NameResolver.resolving(names, book)
+        self.init(machineAddresses: try SocketAddress.ownAddresses(), book: book)
+        for name in names { resolved[name] = resolver.resolvedAddresses(of: name) }
+    }
+
+    /// Asks which peer of the cluster answers at each of the addresses.
+    mutating func ask(at addresses: [SocketAddress], cluster: String) throws {
+        let found = try AddressSurvey(of: addresses, cluster: cluster, timeout: Self.timeout)
+        survey.reports.merge(found.reports) { $1 }
+        survey.closedPorts.formUnion(found.closedPorts)
+        for address in addresses where found.hasMachine(at: address) && !isLocal(address) {
+            let neighbour = try? CompletedProcess(
+                "ip", ["neighbour", "show", "to", address.hostText])
+            let words = neighbour?.output.split(whereSeparator: \.isWhitespace) ?? []
+            hardwareAddresses[address] = words.drop { $0 != "lladdr" }.dropFirst().first
+                .map(String.init)
+        }
+    }
+
+    /// Asks at the old and the new addresses of machines that are said to move.
+    mutating func ask(about moves: [MachineMove], cluster: String) throws {
+        let addresses = moves.flatMap {
+            self.addresses(of: $0.id, formerly: $0.old) + (resolved[$0.new] ?? [])
+        }
+        try ask(at: addresses, cluster: cluster)
+    }
+}
