@@ -109,6 +109,8 @@ extension SimulatedCluster {
         server.record = disk.record
         server.isPaused = disk.isPaused
         server.memory = disk.memory
+        server.addressBook = disk.addressBook
+        server.floatingHosts = floatingHosts
         server.promiseDuration = disk.promiseDuration
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.recordsNodeSteps = true

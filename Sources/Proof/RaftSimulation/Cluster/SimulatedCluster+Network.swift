@@ -12,6 +12,9 @@ extension SimulatedCluster {
         statistics[.datagrams] += 1
         if settings.datagramCost > 0 { keepHostBusyForDatagram(index) }
         guard let receiver = network.addresses.machineIndex(at: datagram.destination) else {
+            if datagram.destination == SimulatedAddresses.floating {
+                reportViolation("it takes the floating address for a peer's", by: index)
+            }
             if !routeToStoreClient(datagram, from: index) {
                 recordClientReply(datagram.bytes, from: index)
             }
@@ -196,33 +199,6 @@ extension SimulatedCluster {
         refusal.recordingNumber = trace.recorder?.recordConnectionRefused(
             of: packet.recordingNumber, arrival: times[0], at: now)
         scheduleArrival(of: refusal, at: times[0])
-    }
-
-    /// Starts resolving the host name of another peer, which takes a random time.
-    mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
-        let delay = generators.processes.longTailedNumber(from: 100, doublings: isFaulty ? 12 : 1)
-        if isFaulty, let other = network.addresses.names[name] {
-            markUnreachable(between: index, and: other)
-        }
-        scheduleDaemonAction(inIncarnationOf: index, after: delay) {
-            $0.finishLookup(of: id, name, at: index)
-        }
-    }
-
-    /// Returns whether a peer's host is down, in which case its name does not resolve.
-    func isHostDown(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
-
-    /// Reports the result of a name lookup to a daemon, or starts the lookup again if the daemon is
-    /// not running.
-    private mutating func finishLookup(of id: NodeID, _ name: String, at index: Int) {
-        guard peers[index].isRunning else { return startLookup(of: id, name, at: index) }
-        if let endpoint = SimulatedAddresses.endpoint(parsing: name) {
-            return handle(.resolved(id, [endpoint]), at: index)
-        }
-        guard let other = network.addresses.names[name], !isHostDown(other),
-            !(isFaulty && generators.processes.oneIn(8))
-        else { return handle(.lookupFailed(id, "no such host"), at: index) }
-        handle(.resolved(id, [network.addresses[other]]), at: index)
     }
 }
 

@@ -194,6 +194,7 @@ extension SimulatedCluster {
     /// If the peer has a `crashPoint`, the daemon crashes partway through.
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
+        if let book = actions.peer.addressBook { peers[index].disk.addressBook = book }
         if let record = actions.peer.record {
             saveMembershipRecord(record, backingUpLog: actions.peer.backsUpLog, at: index)
         }

@@ -12,6 +12,25 @@ struct SimulatedAddresses: Sendable {
     /// The index of the machine to which each host name resolves.
     var names: [String: Int] = [:]
 
+    /// The address that each moved machine had before its last move, by machine index.
+    private(set) var formerEndpoints: [Int: SocketAddress] = [:]
+
+    var nameServer = NameServerState.working
+
+    /// What the name server does once the random faults have ended.
+    enum NameServerState {
+        case working
+        case down
+        /// Each answer begins with addresses at which the peer does not listen.
+        case cluttered
+    }
+
+    /// The floating address of the service, with the peers' port.
+    static let floating = endpoint(0xFF_FF63)
+
+    /// An address that no machine has.
+    static let unused = endpoint(0xFF_FF64)
+
     /// The number of address changes so far, which is used to generate fresh addresses.
     private var moves: UInt32 = 0
 
@@ -68,6 +87,7 @@ struct SimulatedAddresses: Sendable {
     ///
     /// The machine's host names then resolve to the new address.
     mutating func moveMachine(_ index: Int, to host: Int) {
+        formerEndpoints[index] = endpoints[index]
         endpoints[index] = Self.endpoint(UInt32(host))
     }
 
@@ -77,6 +97,7 @@ struct SimulatedAddresses: Sendable {
     /// over the address of that dead machine, which gets the unused address instead.
     mutating func moveMachine(_ index: Int, inPlaceOf deadMachine: Int?) {
         moves += 1
+        formerEndpoints[index] = endpoints[index]
         let fresh = Self.endpoint(moves << 8 | UInt32(index + 1))
         endpoints[index] = deadMachine.map { endpoints[$0] } ?? fresh
         if let deadMachine { endpoints[deadMachine] = fresh }

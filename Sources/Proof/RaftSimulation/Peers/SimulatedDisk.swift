@@ -13,6 +13,9 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The log entries that follow the snapshot.
     private(set) var log = Log()
 
+    /// The addresses at which the members have last answered.
+    var addressBook = AddressBook()
+
     /// Whether an operator has drained the peer, which is saved together with `state`.
     var isDrained = false
 

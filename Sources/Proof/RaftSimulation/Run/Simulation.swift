@@ -124,6 +124,7 @@ package struct Simulation: Hashable, Sendable {
         run.runAndVerifyTrial()
         run.verifyStaleFileOrDiskIsDetected()
         run.verifyStore()
+        run.verifyClusterOutlivesNameServer()
         return run.cluster
     }
 
