@@ -165,7 +165,7 @@ let package = Package(
         tests(of: "Peer/RaftAuthentication", "Raft", "RaftAuthentication", "RaftPOSIX"),
         tests(
             of: "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftConfiguration",
-            "RaftPOSIX"),
+            "RaftMembers", "RaftPOSIX"),
         tests(of: "Peer/RaftMembers", "Raft", "RaftAddress", "RaftMembers"),
         tests(of: "Peer/RaftWire", "Raft", "RaftWire"),
         tests(

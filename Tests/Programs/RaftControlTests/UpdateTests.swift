@@ -29,9 +29,10 @@ struct UpdateTests {
             clusterFileText: founding.clusterFileText, service: founding.service)
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")
+            let editor = ClusterFileEditor(files.clusterFileText)
+            let moves = try editor.requestedMoves(given, nil, members: (1...3).map { NodeID($0) })
             files.clusterFileText =
-                try ClusterFileEditor(files.clusterFileText).editedText(applying: given)
-                ?? files.clusterFileText
+                try editor.editedText(applying: given, moves: moves) ?? files.clusterFileText
             files.service = try files.service.applying(given)
         }
         return files
@@ -54,6 +55,43 @@ struct UpdateTests {
         ])
     func ids(_ steps: String, _ expected: String) throws {
         #expect(try peers(files(steps).clusterFileText) == expected)
+    }
+
+    @Test(
+        "a moved machine keeps its id, also if the move is repeated or follows a mistaken list",
+        arguments: [
+            ("; --move DB3=10.0.1.23", "1=db1 2=db2 3=10.0.1.23"),
+            ("; --move db3=fd00::3; --move [fd00:0::3]=db3", "1=db1 2=db2 3=db3"),
+            ("; --move db2=db3 --move db3=db2", "1=db1 2=db3 3=db2"),
+            ("; --move db3=a; --move db3=a --move db2=b", "1=db1 2=b 3=a"),
+            ("; --move db2=db3 --move db3=a; --move db2=db3 --move db3=a", "1=db1 2=db3 3=a"),
+            ("; db1 db2 db4; --move db3=db4", "1=db1 2=db2 3=db4"),
+            ("; db1 db2 db3 db4; --move db3=db4", "1=db1 2=db2 3=db4"),
+            ("; a b c; --move db1=a --move db2=b --move db3=c; a b c d", "1=a 2=b 3=c 4=d"),
+        ])
+    func moves(_ steps: String, _ expected: String) throws {
+        #expect(try peers(files(steps).clusterFileText) == expected)
+    }
+
+    @Test("a moved machine keeps its priority and its part as a witness")
+    func movedSettings() throws {
+        let old = try files("--witness db3 --prefer db2")
+        let moved = try files("--witness db3 --prefer db2; --move db3=c --move db2=b")
+        #expect(try file(moved.clusterFileText).peers.map(\.priority) == [1, 2, 0])
+        #expect(moved.differences(from: old) == ["Moved: db2 to b", "Moved: db3 to c"])
+    }
+
+    @Test(
+        "a move that is malformed, or names no machine or another member, is a usage error",
+        arguments: [
+            ("--move db3", "OLD=NEW"), ("--move db3=", "OLD=NEW"), ("--move db3=db3", "to itself"),
+            ("--move db3=a:7001", "without a port"), ("--move db9=a", "not one of the machines"),
+            ("--move db3=db2", "another member"), ("--move db3=a --move db2=a", "named twice"),
+            ("--move db3=a --move db3=b", "named twice"), ("db1 db2 --move db3=a", "either"),
+        ])
+    func badMoves(_ line: String, _ phrase: String) {
+        let error = #expect(throws: UsageError.self) { try files("; \(line)") }
+        #expect(error?.description.contains(phrase) == true)
     }
 
     @Test(
@@ -173,7 +211,7 @@ struct UpdateTests {
             "--unit a; --check-command x --grace 5",
             "--unit a --check-command x; --without check-command",
             "--floating-ip 10.0.1.9; --check-command x", "--witness db3; --witness db2",
-            "--prefer db1; --prefer db2",
+            "--prefer db1; --prefer db2", "--witness db3 --prefer db2; --move db3=a --move db2=b",
             "; db1 db2 db4 --prefer db4 --port 7002 --election-timeout 1s",
         ])
     func wayBack(_ steps: String) throws {
@@ -186,7 +224,7 @@ struct UpdateTests {
     ///
     /// By default, db2 is the leader, and every peer needs a restart.
     private func rollout(
-        _ words: String = "", outdated: [UInt64] = [1, 2, 3],
+        _ words: String = "", outdated: [UInt64] = [1, 2, 3], displaced: [UInt64] = [],
         _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)],
         change: (inout StateReport) -> Void = { _ in }
     ) throws -> RolloutInstructions {
@@ -202,7 +240,8 @@ struct UpdateTests {
         }
         let plan = try RolloutPlan(
             ownID: NodeID(1), view: view, file: file(files("; \(words)").clusterFileText),
-            peersNeedingRestart: outdated.map { NodeID($0) }, hasService: true)
+            peersNeedingRestart: outdated.map { NodeID($0) }, hasService: true,
+            displacedPeers: displaced.map { NodeID($0) })
         return RolloutInstructions(name: "web", plan: plan)
     }
 
@@ -213,6 +252,20 @@ struct UpdateTests {
                 "db2 join, db3 join, restart, ready, db3 restart, ready, drain db2, undrain db2, ready, db2 restart, ready",
                 "undrain db2",
             ])
+    }
+
+    @Test("a machine that has moved is invited and restarted first, under its new name")
+    func movedMachines() throws {
+        let one = try rollout(
+            "--move db3=new3", outdated: [3], displaced: [3], [.follows(2, 1), .leads(1), .nothing])
+        #expect(one.abbreviated == ["new3 join, new3 restart, db2 join, ready"])
+        #expect(one.warnings == [])
+        let all = try rollout(
+            "--move db1=a --move db2=b --move db3=c", displaced: [1, 2, 3],
+            [.nothing, .nothing, .nothing])
+        #expect(all.abbreviated == ["restart, b join, b restart, c join, c restart, ready"])
+        let leaderYetToMove = try rollout("--move db2=b", outdated: [2], displaced: [2])
+        #expect(leaderYetToMove.abbreviated == ["b join, b restart, db3 join, ready"])
     }
 
     @Test("a repeated update has steps left while a peer is outdated or silent")

@@ -17,10 +17,10 @@ struct Whereabouts {
         case sameMachine
         /// The peer answers at its old address, and no machine has the new one yet.
         case newIsAbsent
-        /// The peer answers at the given old address, and another machine has the new one.
-        case twoMachines(original: SocketAddress)
-        /// The peer answers at the given old address, and some remote machine has the new one.
-        case perhapsTwoMachines(original: SocketAddress)
+        /// The peer answers at its old address, and another machine has the new one.
+        case twoMachines
+        /// The peer answers at its old address, and some remote machine has the new one.
+        case perhapsTwoMachines
     }
 
     var machineAddresses: [SocketAddress] = []
@@ -61,12 +61,11 @@ struct Whereabouts {
         guard let original = answering.first(where: { !isOnNewMachine($0, of: move) }) else {
             return .sameMachine
         }
-        if isHere(move.new) { return .twoMachines(original: original) }
+        if isHere(move.new) { return .twoMachines }
         guard resolved[move.new]?.contains(where: survey.hasMachine) == true else {
             return .newIsAbsent
         }
-        return isLocal(original)
-            ? .twoMachines(original: original) : .perhapsTwoMachines(original: original)
+        return isLocal(original) ? .twoMachines : .perhapsTwoMachines
     }
 
     /// Returns whether one of a peer's old addresses belongs to the machine with its new name.
