@@ -29,6 +29,7 @@ provide() {
         ;;
     debs) download nginx nginx-common redis-server redis-tools libjemalloc2 liblzf1 ;;
     chromium) need chromium-headless-shell chromium-headless-shell ;;
+    dnsmasq) need dnsmasq dnsmasq-base --no-install-recommends ;;
     eslint) need eslint eslint --no-install-recommends ;;
     java) need javac default-jdk-headless ;;
     node) need node nodejs ;;

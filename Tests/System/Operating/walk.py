@@ -13,6 +13,7 @@ import json
 import sys
 
 from hosts import Manual, read, run_steps
+from moves import MOVE
 from start import ADDRESS, CREATE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
@@ -32,7 +33,7 @@ class Walk(Start):
         self.watch.pause = 0.02
         self.manual = Manual(
             lambda page, title: page in ("Start.md", "Install.md", "Changes.md", "Maintenance.md", "Recovery.md",
-                                         "Security.md") and title not in SECTIONS[2:])
+                                         "Security.md") and title not in (*SECTIONS[2:], MOVE))
         [self.init] = self.manual.commands(CREATE, "init")
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
