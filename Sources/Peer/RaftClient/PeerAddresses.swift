@@ -104,11 +104,11 @@ struct PeerAddresses {
 
     /// Returns where a peer has last answered.
     ///
-    /// The peer with this machine's name needs no such address, because it is tried at all of the
-    /// machine's addresses.
+    /// The peer with this machine's name can only be at an address that this machine still has.
     private func rememberedAddresses(of index: Int) -> [SocketAddress] {
-        entries[index].hasLocalHostName
-            ? [] : book.rememberedAddresses(of: "\(entries[index].address)")
+        book.rememberedAddresses(of: "\(entries[index].address)").filter {
+            !entries[index].hasLocalHostName || $0.isLocal(among: machineAddresses)
+        }
     }
 
     /// The file descriptors that become readable when a pending name lookup finishes.

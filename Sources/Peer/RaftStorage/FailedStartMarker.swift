@@ -19,8 +19,9 @@ package struct FailedStartMarker {
         guard let first = FileUtilities.modificationTime(of: path) else {
             return (try? FileUtilities.write("", to: path)).map { .zero }
         }
-        let seconds = Int(WallClock.millisecondsSince1970 / 1_000) - first
-        return seconds >= 0 ? .seconds(seconds) : nil
+        let elapsed = Duration.milliseconds(WallClock.millisecondsSince1970) - .nanoseconds(first)
+        // The clock may have been set back.
+        return elapsed > .seconds(-1) ? max(elapsed, .zero) : nil
     }
 
     package func remove() { try? FileUtilities.remove(path) }

@@ -87,7 +87,7 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// Whether the problem may go away by itself, once the machine has its address and DNS is up to
     /// date.
     private var mayBeTransient: Bool {
-        if owner != nil { return localPeers.allSatisfy(\.isName) }
+        if let owner { return owner.address.isName || localPeers.allSatisfy(\.isName) }
         return localPeers.count { !$0.mayBeOutdated } <= 1
             && Set(localPeers.map(\.host)).count == localPeers.count
     }

@@ -4,7 +4,7 @@ import RaftPOSIX
 import RaftResources
 import RaftStorage
 
-/// Delays the exit of a `raftd` that keeps failing for lack of its address, so that systemd's
+/// Delays the exit of a `raftd` that keeps failing to listen at its address, so that systemd's
 /// restarts do not flood the journal.
 ///
 /// The unit restarts `raftd` after 100 ms, which is right after a crash, and Debian 12's systemd
@@ -40,8 +40,18 @@ struct RestartBackoff {
         }
     }
 
-    /// Waits until the next attempt is due, which is at once if this machine's addresses change or
-    /// the unit is reloaded.
+    /// Returns what to add to an error's message if the machine may have moved.
+    static func advice(after error: any Error) -> String {
+        guard ServiceManager.isListening else { return "" }
+        switch error {
+        case HostFailure.unknownAddress: break
+        case HostFailure.system(let error) where error.number == .addressNotAvailable: break
+        default: return ""
+        }
+        return "; if this machine has a new name or address, use raftctl update --move"
+    }
+
+    /// Waits until the next attempt is due, which is at once if this machine's addresses change.
     ///
     /// - Returns: `false` if the unit is being stopped.
     func wait(showing reason: String) -> Bool {

@@ -38,6 +38,6 @@ struct CopiedDiskError: Error, CustomStringConvertible {
 
     var description: String {
         "\(directory) is a copy of the data of peer \(id), which still runs at \(original); stop "
-            + "this peer, and remove the copy"
+            + "this peer with raftctl leave, and move that directory elsewhere"
     }
 }

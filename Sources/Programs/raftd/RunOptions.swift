@@ -109,6 +109,7 @@ struct RunOptions {
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.defaultDataDirectory(for: configuration, id: id)
         addressBook = AddressBook(in: options.directory, for: service)
+        options.floatingHosts = addressBook.floatingHosts
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
         if let problem = options.directory.pathWarning, !FileUtilities.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
@@ -182,10 +183,11 @@ struct RunOptions {
 }
 
 extension AddressBook {
+    /// Reads the book in a data directory, and gives it the floating addresses of this run.
     fileprivate init(in directory: String, for service: ServiceOptions) {
-        self.init(
-            AddressBook(in: directory).entries, floatingHosts: service.addresses.map(\.address.host)
-        )
+        let listed = Environment.inherited[FloatingAddress.witnessVariable]?.split(separator: ",")
+        let floating = service.addresses + (listed ?? []).compactMap { FloatingAddress(String($0)) }
+        self.init(AddressBook(in: directory).entries, floatingHosts: floating.map(\.address.host))
     }
 }
 

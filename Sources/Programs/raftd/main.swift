@@ -87,7 +87,8 @@ func loadAndRun(_ arguments: ParsedArguments) throws -> Never {
             loadedOptions?.daemonOptions.directory ?? arguments.value(.directory)
             ?? RunOptions.stateDirectory
         exitWithError(
-            exitStatus(for: error), "\(error)", as: format, of: loadedOptions, appending: dropIns,
+            exitStatus(for: error), "\(error)" + RestartBackoff.advice(after: error), as: format,
+            of: loadedOptions, appending: dropIns,
             after: RestartBackoff(after: error, directory: directory))
     }
 }

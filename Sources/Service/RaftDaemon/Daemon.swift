@@ -53,7 +53,7 @@ package struct Daemon: ~Copyable {
             id, of: configuration, directory: options.directory,
             keys: PeerFiles.loadKeys(from: options.keyFile),
             lockTimeout: .seconds(2))
-        files.floatingHosts = options.guardOptions.addresses.map(\.address.host)
+        files.floatingHosts = options.floatingHosts
         self.files = files
         self.options = options
         self.signals = signals

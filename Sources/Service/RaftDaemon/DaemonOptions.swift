@@ -1,6 +1,7 @@
 package import Raft
 package import RaftConfiguration
 package import RaftGuard
+package import RaftPOSIX
 
 /// The options for running one peer, most of which come from the command line of `raftd`.
 package struct DaemonOptions: Sendable {
@@ -29,6 +30,9 @@ package struct DaemonOptions: Sendable {
     /// The options for the guard process, which runs the user's service while this peer holds the
     /// leader's lease.
     package var guardOptions = GuardOptions.defaults
+
+    /// The cluster's floating addresses, which the peer ignores in lookups.
+    package var floatingHosts: [SocketAddress.Host] = []
 
     /// Whether the service's command runs as a standby.
     ///

@@ -1,12 +1,31 @@
 import RaftPOSIX
 import Raft
 import RaftConfiguration
+import RaftWire
 import Testing
 
 @testable import RaftClient
 
 @Suite("The addresses at which a client queries the peers")
 struct PeerAddressesTests {
+    @Test(
+        "a peer whose name does not resolve is asked at its remembered address, and has not failed",
+        arguments: ["db1", "other"])
+    func remembered(hostName: String) throws {
+        let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "db1.invalid:7001" }] }"#
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        let last = SocketAddress(.ipv4(0x0A00_0001), port: 7_001)
+        let book = AddressBook([
+            .init(id: NodeID(1), disk: 1, name: "db1.invalid:7001", address: last)
+        ])
+        var addresses = try PeerAddresses(
+            cluster.peers, machineAddresses: [last.withPort(0)], hostName: hostName, book: book,
+            at: .now)
+        if !addresses.descriptors.isEmpty { try waitForLookup(&addresses) }
+        #expect(addresses.addresses(of: 0) == [last])
+        #expect(addresses.lookupFailure(of: 0) == nil)
+    }
+
     @Test("a host name is looked up again after its peer has been silent for five seconds")
     func lateName() throws {
         SignalPipe.ignoreBrokenPipes()

@@ -73,6 +73,18 @@ struct UpdateTests {
         #expect(try peers(files(steps).clusterFileText) == expected)
     }
 
+    @Test("a listed NEW makes a move a repetition only if that member had the address OLD")
+    func repeatedMove() throws {
+        let editor = try ClusterFileEditor(files("; --move db3=c").clusterFileText)
+        let record = membershipRecord(of: [1, 2, 3])
+        func moves(_ value: String) throws -> [MachineMove] {
+            try editor.requestedMoves(
+                arguments("update web --move \(value)"), record, members: record.ids)
+        }
+        #expect(try moves("db3=c").map(\.id) == [NodeID(3)])
+        #expect(throws: UsageError.self) { try moves("typo=c") }
+    }
+
     @Test("a moved machine keeps its priority and its part as a witness")
     func movedSettings() throws {
         let old = try files("--witness db3 --prefer db2")

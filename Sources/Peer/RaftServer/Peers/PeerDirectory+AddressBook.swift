@@ -26,7 +26,8 @@ extension PeerDirectory {
     mutating func updateBook(_ record: MembershipRecord?, ownID: NodeID, own: AddressBook.Entry?) {
         isBookOutdated = false
         forgetOutdatedAddresses(record, ownID: ownID)
-        for entry in entries {
+        // An IP address from the membership record is looked up too, and stands for itself.
+        for entry in entries where entry.address != entry.endpoints.first?.description {
             guard let answer = entry.lastAnswer, isMember(entry.id, disk: answer.disk, record)
             else { continue }
             book.remember(
@@ -43,7 +44,7 @@ extension PeerDirectory {
         }
     }
 
-    /// Whether any other peer has accepted this peer at its current address.
+    /// Whether any other peer has accepted this peer since it started, as none would accept a copy.
     private var hasAnyAnswered: Bool { entries.contains { $0.lastHeardTime != nil } }
 
     /// Forgets the addresses of peers that were removed, renamed or replaced.

@@ -15,12 +15,14 @@ extension LogLine {
     static func nameLookupFailed(
         _ peer: NodeID, _ address: String, _ reason: String, using remembered: SocketAddress?
     ) -> LogLine {
-        let consequence =
-            remembered.map { "using \($0.hostText), where it last answered" } ?? "retrying"
+        let problem =
+            remembered.map {
+                "cannot be looked up: \(reason); using \($0.hostText), where it last answered"
+            } ?? "has no address yet: \(reason); retrying"
         return LogLine(
             .warning, "nameUnknown",
             [.otherPeer(peer), .text("address", address), .detail(reason)],
-            "peer \(peer) at \(address) has no address yet: \(reason); \(consequence)")
+            "peer \(peer) at \(address) \(problem)")
     }
 
     static func nameResolved(

@@ -73,9 +73,7 @@ extension Installation {
     fileprivate func checkIdentity(against invitation: Invitation) throws {
         guard installedState.owner != nil else { return }
         let file = try invitation.files.configuration(at: paths)
-        var check = try IdentityCheck(
-            on: self, names: file.peers.map(\.address),
-            services: [invitation.files.service, configuredService].compactMap(\.self))
+        var check = try IdentityCheck(on: self, names: file.peers.map(\.address))
         try check.checkThatDataIsNoCopy(alsoAskingAt: file)
         try check.checkThatDataMatches(
             file, source: "the invitation", place: "on the inviting machine")

@@ -60,11 +60,13 @@ extension Command {
         }
         let view = try? context.makeClient().fetchClusterView(until: .now + .seconds(1))
         let executor = SetupExecutor(installation: installation, context: context, view: view)
-        guard isUndo else { return try executor.leave(cluster) }
-        var identity = try IdentityCheck(on: installation, names: [])
-        let noteAboutOriginal = try identity.checkThatDataIsNoCopy()
+        var identity = try IdentityCheck(on: installation)
+        guard isUndo else {
+            return try executor.leave(cluster, isCopy: identity.findOriginal() != nil)
+        }
+        try identity.checkThatDataIsNoCopy()
         try context.checkUndoIsAllowed(installedState, view)
-        if let noteAboutOriginal { try context.console.write(lines: [noteAboutOriginal]) }
+        if let note = identity.noteAboutOriginal { try context.console.write(lines: [note]) }
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(
@@ -98,7 +100,9 @@ extension SetupExecutor {
 
     /// Runs a plain `leave`, which stops and disables the peer and the service's units, but keeps
     /// the files and the data.
-    fileprivate func leave(_ cluster: String) throws -> ExitStatus {
+    ///
+    /// `isCopy` says that this machine's peer answers from another machine.
+    fileprivate func leave(_ cluster: String, isCopy: Bool) throws -> ExitStatus {
         let facts = try installation.readMachineFacts(cluster: cluster)
         let generated = facts.gatedUnits.filter { facts.unitFileKinds[$0] == .generated }
         let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
@@ -108,9 +112,12 @@ extension SetupExecutor {
                 "Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.dataDirectory) stay."
             ]
             + generated.map { "Stopped \($0)." }
-        return try run(
-            .leaving(on: facts),
-            thenPrint: lines + [installation.installedState.adviceAfterLeaving(view)])
+        var advice: String {
+            isCopy
+                ? "Another machine runs this peer, so the other machines need nothing."
+                : installation.installedState.adviceAfterLeaving(view)
+        }
+        return try run(.leaving(on: facts), thenPrint: lines + [advice])
     }
 
     /// Runs `leave --undo`, which removes the cluster from this machine.

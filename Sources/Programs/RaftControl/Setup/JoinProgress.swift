@@ -55,9 +55,16 @@ struct JoinProgress {
         var lines: [String] = []
         var isSettling = false
         let outdated = members.uninvitedPeers(excluding: ownID).outdated
+        let layout = verdict.view.configuration?.layout
+        let withOtherFile = verdict.view.ids { $0.configuration?.layout != layout }
         for finding in verdict.rolloutBlockers {
             if finding.code == .awaitsReload, finding.peers.allSatisfy(outdated.contains) {
                 lines += invitationReminder
+            } else if finding.code == .pathCut,
+                finding.peers.contains(where: withOtherFile.contains)
+            {
+                // A peer with the old file looks for a moved machine at its old address.
+                lines += invitationReminder(for: withOtherFile)
             } else if finding.code == .otherTiming {
                 lines.append("Still to do: \(verdict.sentence(for: finding).cause).")
             } else if finding.isTransient(in: verdict.view) {
@@ -66,7 +73,8 @@ struct JoinProgress {
                 lines.append(Self.clusterIsWaitingMessage(verdict.text(of: finding)))
             }
         }
-        guard lines.isEmpty, isSettling else { return lines }
+        var seen: Set<String> = []
+        guard lines.isEmpty, isSettling else { return lines.filter { seen.insert($0).inserted } }
         return [
             "The cluster is getting ready. To wait for it: raftctl --cluster \(cluster) wait --ready"
         ]
@@ -81,7 +89,10 @@ struct JoinProgress {
     /// The array has one line, or is empty if all machines have been invited.
     private var invitationReminder: [String] {
         let uninvited = members.uninvitedPeers(excluding: ownID)
-        let ids = (uninvited.new + uninvited.outdated).sorted()
+        return invitationReminder(for: (uninvited.new + uninvited.outdated).sorted())
+    }
+
+    private func invitationReminder(for ids: [NodeID]) -> [String] {
         guard let next = ids.first else { return [] }
         let host =
             members.machines.hasSharedHosts

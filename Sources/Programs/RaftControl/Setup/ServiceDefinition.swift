@@ -164,7 +164,10 @@ struct ServiceDefinition: Equatable {
     /// privileges that the service needs.
     ///
     /// The drop-in keeps the program and the machine-specific flags of `line`.
-    func dropInText(basedOn line: ExecStartLine, gates: [UnitGate]) -> String {
+    /// `othersAddresses` are floating addresses that only the other peers can hold.
+    func dropInText(
+        basedOn line: ExecStartLine, gates: [UnitGate], othersAddresses: [FloatingAddress] = []
+    ) -> String {
         var lines = [
             "# raftctl init or join wrote this file, and join replaces it.", "[Service]",
             "ExecStart=", "ExecStart=\(line.value(replacingServiceWith: raftdArguments))",
@@ -173,6 +176,10 @@ struct ServiceDefinition: Equatable {
             lines += ["AmbientCapabilities", "CapabilityBoundingSet"].map {
                 "\($0)=\(FloatingAddress.capabilities)"
             }
+        }
+        if !othersAddresses.isEmpty {
+            let hosts = othersAddresses.map(\.host).joined(separator: ",")
+            lines.append("Environment=\(FloatingAddress.witnessVariable)=\(hosts)")
         }
         if needsRoot { lines += UnitGate.peerUnitSettings }
         lines += gates.map(\.fallbackStopLine)

@@ -21,6 +21,12 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     /// systemd unit file.
     package static let capabilities = "CAP_NET_ADMIN CAP_NET_RAW"
 
+    /// The environment variable that lists the cluster's floating addresses for a witness,
+    /// separated by commas.
+    ///
+    /// A witness has no `--floating-ip`, but must ignore those addresses in lookups too.
+    package static let witnessVariable = "RAFT_FLOATING_IPS"
+
     /// The network interface and prefix length with which a floating address is added on this
     /// machine.
     package struct InterfaceAndPrefix: Hashable, Sendable {

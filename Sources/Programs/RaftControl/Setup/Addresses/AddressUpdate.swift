@@ -33,20 +33,29 @@ struct AddressUpdate {
         let paths = installation.paths
         let oldFile = try old.configuration(at: paths)
         let newFile = try new.configuration(at: paths)
+        // With `--port`, a move that is still to come is checked at its old host and the new port.
+        let pendingAddresses = moves.compactMap { move in
+            newFile.peer(move.id).flatMap { move.old.withPort($0.address.port) }
+        }
+        let listedAddresses = (oldFile.peers + newFile.peers).map(\.address)
         var check = try IdentityCheck(
             on: installation,
-            names: (oldFile.peers + newFile.peers).map(\.address)
-                + moves.flatMap { [$0.old, $0.new] },
-            services: [old.service, new.service])
+            names: listedAddresses + moves.map(\.old) + moves.map(\.new) + pendingAddresses)
         let hidden = moves.isEmpty ? try check.findHiddenMoves(in: newFile) : []
         try check.checkThatNoMoveLeadsToCopy(moves + hidden)
         try check.checkThatDataIsNoCopy()
-        let guessed = Self.guessMoves(from: oldFile, to: newFile, besides: hidden, view)
+        let guessed =
+            moves.isEmpty ? Self.guessMoves(from: oldFile, to: newFile, besides: hidden, view) : []
         if let first = hidden.first {
-            let command = [(hidden + guessed).updateCommand(for: paths.name)] + otherArguments
+            let advised = hidden + guessed
+            let moved = try old.applying(advised).configuration(at: paths)
+            let isEnough =
+                Set(moved.peers.map(\.address.host)) == Set(newFile.peers.map(\.address.host))
+            let command =
+                [advised.updateCommand(for: paths.name)] + (isEnough ? otherArguments : [])
             throw CommandError(
                 "\(first.new.host) is not a new machine, but \(first.old.host) under a new name or "
-                    + "address. To let it keep its id and its data, run: "
+                    + "address. To let it keep its id and its data, \(isEnough ? "" : "first ")run: "
                     + command.joined(separator: " "))
         }
 
@@ -59,7 +68,14 @@ struct AddressUpdate {
         }
         displacedPeers = moves.filter { pendingMoves.contains($0) || view.report(of: $0.id) == nil }
             .map(\.id)
-        if !pendingMoves.isEmpty { checkableFiles = new.applying(moves.map(\.reversed)) }
+        // A machine cannot have taken an address that another one is yet to give up.
+        for _ in moves {
+            let vacating = pendingMoves.map(\.old)
+            pendingMoves = moves.filter { [pendingMoves] in
+                pendingMoves.contains($0) || vacating.contains($0.new)
+            }
+        }
+        checkableFiles = new.applying(pendingMoves.map(\.reversed))
         if pendingMoves.contains(where: { $0.id == ownID }),
             new.service.options.addresses.contains(where: { $0.problem != nil })
         {

@@ -29,7 +29,12 @@ extension ClusterFileEditor {
             let isOccupiedByMember = occupant?.nodeID.map(members.contains) == true
             let listed = isRepeated ? nil : peers.entry(for: old)
             let former = occupant == nil || isOccupiedByMember ? nil : formerPeers.entry(for: old)
-            guard let entry = listed ?? former ?? occupant, let id = entry.nodeID,
+            let recorded = occupant?.nodeID.flatMap { record?[$0] }
+            let earlierAddresses = [recorded?.address, recorded?.formerAddress].compactMap {
+                try? PeerAddress($0 ?? "").withPort(old.port)
+            }
+            let movedAlready = recorded == nil || earlierAddresses.contains(old) ? occupant : nil
+            guard let entry = listed ?? former ?? movedAlready, let id = entry.nodeID,
                 let port = (listed ?? occupant)?.address?.port,
                 let oldAddress = old.withPort(port), let newAddress = new.withPort(port)
             else {

@@ -19,6 +19,12 @@ struct IdentityCheck {
 
     var whereabouts: Whereabouts
 
+    /// Whether the peer has the option `--listen`, so that its address may be a router's.
+    private let mayBeBehindNAT: Bool
+
+    /// Whether an answer from a router's address could come from this machine's own peer.
+    private let mayHearItself: Bool
+
     private var name: String { state.paths.name }
     private var cluster: String { installed?.cluster ?? name }
 
@@ -34,16 +40,16 @@ struct IdentityCheck {
     }
 
     /// Looks up the names that the checks need, which are this machine's own and the given ones.
-    ///
-    /// The floating addresses of `services` do not count as any machine's.
-    init(on installation: Installation, names: [PeerAddress], services: [ServiceDefinition] = [])
-        throws
-    {
+    init(on installation: Installation, names: [PeerAddress] = []) throws {
         let state = installation.installedState
         let installed = try? ClusterConfiguration.load(state.paths.clusterFile)
         var book = AddressBook(in: state.paths.dataDirectory)
-        book.floatingHosts += services.flatMap(\.options.addresses).map(\.address.host)
+        book.floatingHosts +=
+            installation.configuredService?.options.addresses.map(\.address.host) ?? []
         let own = [Self.ownAddress(state, installed)].compactMap(\.self)
+        let flags = (try? installation.execStartLine())?.machineArguments ?? []
+        mayBeBehindNAT = flags.contains { $0.spelling.hasPrefix("--listen") }
+        mayHearItself = try mayBeBehindNAT && installation.peerProcessID() != nil
         self.state = state
         self.installed = installed
         whereabouts = try Whereabouts(of: own + names, book)
@@ -59,34 +65,41 @@ struct IdentityCheck {
 
     /// Returns the note for a command that goes on because a peer is silent at its old address.
     static func noteAboutOriginals(of addresses: [PeerAddress]) -> String {
-        let hosts = addresses.map(\.host).joinedAsList(with: "and")
-        return "No peer answers at \(hosts). If a disk was copied from there, the original must "
-            + "never start again."
+        "If a disk was copied from \(addresses.map(\.host).joinedAsList(with: "or")), the original "
+            + "must never start again."
     }
 
-    /// Throws if the owner of this machine's data answers from another machine.
+    /// The note for `leave --undo`, unless an address shows that this machine is the original.
+    var noteAboutOriginal: String? {
+        guard let owner = state.owner, let ownAddress else { return nil }
+        let addresses = whereabouts.addresses(of: owner, formerly: ownAddress).filter {
+            !$0.isLoopback
+        }
+        let isOriginal = !addresses.isEmpty && addresses.allSatisfy(whereabouts.isLocal)
+        return isOriginal ? nil : Self.noteAboutOriginals(of: [ownAddress])
+    }
+
+    /// Returns the address of another machine from which the owner of this machine's data answers.
     ///
     /// The owner is also looked for at its address in `file`.
-    ///
-    /// - Returns: A note for the operator if the owner has had another machine's address, where it
-    ///   is silent.
-    @discardableResult
-    mutating func checkThatDataIsNoCopy(alsoAskingAt file: ClusterConfiguration? = nil) throws
-        -> String?
+    mutating func findOriginal(alsoAskingAt file: ClusterConfiguration? = nil) throws
+        -> SocketAddress?
     {
-        guard let owner = state.owner, let ownAddress else { return nil }
-        let names = [ownAddress, file?.peer(owner)?.address].compactMap(\.self)
-        let elsewhere = names.flatMap { whereabouts.addresses(of: owner, formerly: $0) }
+        guard let owner = state.owner, !mayHearItself else { return nil }
+        let elsewhere = [ownAddress, file?.peer(owner)?.address]
+            .flatMap { whereabouts.addresses(of: owner, formerly: $0) }
             .filter { !whereabouts.isLocal($0) }
         try whereabouts.ask(at: elsewhere, cluster: cluster)
-        if let original = whereabouts.otherMachine(running: owner, at: names) {
-            throw CommandError(
-                "this machine has the data of \(ownAddress.host), but that peer answers from "
-                    + "another machine, at \(original.hostText). So this machine is a clone, or was "
-                    + "replaced. To clear it, run here: \(commandsToClearCopy)")
-        }
-        let isKnownToBeHere = elsewhere.isEmpty && mayRunHere(at: ownAddress)
-        return isKnownToBeHere ? nil : Self.noteAboutOriginals(of: [ownAddress])
+        return whereabouts.survey.addresses(of: owner, among: elsewhere).first
+    }
+
+    /// Throws if `findOriginal(alsoAskingAt:)` finds another machine.
+    mutating func checkThatDataIsNoCopy(alsoAskingAt file: ClusterConfiguration? = nil) throws {
+        guard let original = try findOriginal(alsoAskingAt: file) else { return }
+        throw CommandError(
+            "this machine has the data of \(ownAddress?.host ?? "a peer"), but that peer answers from "
+                + "another machine, at \(original.hostText). So this machine is a clone, or was "
+                + "replaced. To clear it, run here: \(commandsToClearCopy)")
     }
 
     /// Throws if a machine that is said to move still answers, while another one has its new
@@ -99,6 +112,10 @@ struct IdentityCheck {
             let clearing = "clear it by running there: \(commandsToClearCopy)"
             switch whereabouts.state(of: move) {
             case .oldIsSilent, .sameMachine, .newIsAbsent: continue
+            case .newIsTaken:
+                throw CommandError(
+                    "\(old) still answers, and so does another peer at \(new). If the machines "
+                        + "exchange their addresses, run this command after they have done so")
             case .twoMachines:
                 throw CommandError(
                     "\(old) still answers, and \(new) is another machine. If \(new) is a clone of "
@@ -115,7 +132,7 @@ struct IdentityCheck {
     // MARK: Machines that have moved without saying so
 
     /// Returns whether this machine's peer could listen under the given name.
-    func mayRunHere(at address: PeerAddress) -> Bool {
+    private func mayRunHere(at address: PeerAddress) -> Bool {
         whereabouts.book.addresses(of: "\(address)", found: whereabouts.resolved[address] ?? [])
             .contains(where: whereabouts.isLocal)
     }
@@ -150,7 +167,7 @@ struct IdentityCheck {
                     + "\(commandsToClearCopy) first. If it is \(known.host) under a new name or "
                     + "address, \(advice(toMoveTo: other.address))")
         }
-        guard file.peer(owner) != nil, !mayRunHere(at: known),
+        guard file.peer(owner) != nil, !mayRunHere(at: known), !mayBeBehindNAT,
             let current = currentAddress(replacing: known, in: file)
         else { return }
         throw CommandError(

@@ -17,6 +17,8 @@ struct Whereabouts {
         case sameMachine
         /// The peer answers at its old address, and no machine has the new one yet.
         case newIsAbsent
+        /// The peer answers at its old address, and a different peer at the new one.
+        case newIsTaken
         /// The peer answers at its old address, and another machine has the new one.
         case twoMachines
         /// The peer answers at its old address, and some remote machine has the new one.
@@ -48,12 +50,6 @@ struct Whereabouts {
         (old.flatMap { resolved[$0] } ?? []) + book.entries.filter { $0.id == id }.map(\.address)
     }
 
-    /// Returns the address of another machine on which the given peer answers, if there is one.
-    func otherMachine(running id: NodeID, at names: [PeerAddress]) -> SocketAddress? {
-        let addresses = names.flatMap { resolved[$0] ?? [] } + addresses(of: id, formerly: nil)
-        return survey.addresses(of: id, among: addresses).first { !isLocal($0) }
-    }
-
     func state(of move: MachineMove) -> MoveState {
         let answering = survey.addresses(
             of: move.id, among: addresses(of: move.id, formerly: move.old))
@@ -61,6 +57,8 @@ struct Whereabouts {
         guard let original = answering.first(where: { !isOnNewMachine($0, of: move) }) else {
             return .sameMachine
         }
+        let occupants = resolved[move.new]?.compactMap { survey.reports[$0]?.id } ?? []
+        if occupants.contains(where: { $0 != move.id }) { return .newIsTaken }
         if isHere(move.new) { return .twoMachines }
         guard resolved[move.new]?.contains(where: survey.hasMachine) == true else {
             return .newIsAbsent

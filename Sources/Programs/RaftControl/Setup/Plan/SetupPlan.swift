@@ -93,7 +93,11 @@ extension SetupPlan {
         // service, so the drop-in covers the old gates too.
         let gates = Set(facts.gatedUnits + setup.units).map { UnitGate($0, cluster: facts.cluster) }
             .sorted { $0.dropInPath < $1.dropInPath }
-        let dropIn = setup.service.dropInText(basedOn: setup.execStart, gates: gates)
+        let hasNames = setup.configuration.peers.map(\.address).contains(where: \.isName)
+        let isWitness = setup.service != setup.files.service
+        let dropIn = setup.service.dropInText(
+            basedOn: setup.execStart, gates: gates,
+            othersAddresses: isWitness && hasNames ? setup.files.service.options.addresses : [])
         return steps + [.write(facts.paths.dropIn, text: dropIn)]
     }
 
