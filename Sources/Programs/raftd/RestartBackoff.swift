@@ -46,6 +46,7 @@ struct RestartBackoff {
         switch error {
         case HostFailure.unknownAddress: break
         case HostFailure.system(let error) where error.number == .addressNotAvailable: break
+        case let error as PeerIdentificationError where error.owner != nil: break
         default: return ""
         }
         return "; if this machine has a new name or address, use raftctl update --move"

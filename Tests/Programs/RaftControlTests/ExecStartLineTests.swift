@@ -120,6 +120,15 @@ struct ExecStartLineTests {
         #expect(try dropIn(["--grace", "2m", "--", "app"]).last == "TimeoutStopSec=170")
     }
 
+    @Test("the drop-in of a witness names the floating addresses, so that its lookups ignore them")
+    func witnessAddresses() throws {
+        let line = try #require(ExecStartLine(unit: Self.template))
+        let service = try ServiceDefinition(["--floating-ip", "10.0.1.99/24"])
+        let text = try service.forPeer(withPriority: 0)
+            .dropInText(basedOn: line, gates: [], othersAddresses: service.options.addresses)
+        #expect(text.hasSuffix("\nEnvironment=RAFT_FLOATING_IPS=10.0.1.99\n"))
+    }
+
     @Test("the ExecStart line of a witness (a peer with priority 0) omits the service's arguments")
     func witness() throws {
         let service = try ServiceDefinition(["--unit", "nginx"])

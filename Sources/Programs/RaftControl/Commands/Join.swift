@@ -60,9 +60,13 @@ extension Command {
         }
         let outcomeLines = outcome.summaryLines.map(\.printable)
         if !context.isJSON { try context.console.write(lines: outcomeLines) }
+        let unprintedLines = context.isJSON ? outcomeLines : []
+        // A peer that still runs under its old address keeps the cluster from getting ready.
+        guard !outcome.hasMoved || !outcome.needsRestart else {
+            return try context.printSetupResult(outcome, unprintedLines)
+        }
         let remainingSteps = try context.withFreshDeadline.waitForCluster(after: outcome).map(
             \.printable)
-        let unprintedLines = context.isJSON ? outcomeLines : []
         let closingLines = remainingSteps.isEmpty ? [outcome.readyMessage] : remainingSteps
         return try context.printSetupResult(outcome, unprintedLines + closingLines)
     }

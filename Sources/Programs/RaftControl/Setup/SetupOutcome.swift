@@ -28,6 +28,9 @@ struct SetupOutcome {
     /// The changed settings in the cluster file that take effect only after the peer restarts.
     var restartKeys: [String] = []
 
+    /// Whether the command gives this machine another name or address.
+    var hasMoved = false
+
     /// Whether the service's definition in the systemd unit has changed since the running peer was
     /// started.
     var isServiceOutdated = false

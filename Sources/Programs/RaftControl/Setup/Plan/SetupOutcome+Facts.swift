@@ -53,6 +53,7 @@ extension SetupOutcome {
         }
         self.init(of: setup.id, in: setup.configuration, on: after, isFileNew ? nil : view)
         blockedUnits = facts.unitsToStopOnWitness(for: setup)
+        hasMoved = old.map(setup.files.moves)?.contains { $0.id == setup.id } == true
         differences = old.map(setup.files.differences) ?? []
         differences += facts.accessResets(for: setup).map(\.explanation)
         isChanged = !differences.isEmpty || !facts.hasInstalled(setup)
