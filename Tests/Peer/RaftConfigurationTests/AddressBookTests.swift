@@ -11,7 +11,7 @@ struct AddressBookTests {
     private static let stored = """
         {"format":1,"floating":["10.0.1.99"],"peers":[\
         {"id":1,"disk":4711,"name":"db1:7001","address":"10.0.1.11:7001"},\
-        {"id":2,"name":"db2:7001","address":"[2001:db8::12]:7001"}]}
+        {"id":2,"disk":null,"name":"db2:7001","address":"[2001:db8::12]:7001"}]}
 
         """
 

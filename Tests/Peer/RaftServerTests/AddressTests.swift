@@ -198,7 +198,7 @@ struct AddressTests {
     }
 
     @Test(
-        "for a dual-stack host, an IPv4 socket uses the IPv4 address and an IPv6 socket uses the first address listed"
+        "a dual-stack host is tried at the first address that the socket can reach, until it answers at another"
     )
     func families() {
         let six = SocketAddress(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)
@@ -207,8 +207,9 @@ struct AddressTests {
                 Rig.settings(peers: [Rig.peer(1), Self.named, Rig.peer(3)]), reaching: family)
             start(&rig)
             rig.take(.resolved(NodeID(2), [six, Rig.endpoint(2)]))
+            #expect(rig.server.peer.endpoint(of: NodeID(2), at: rig.now) == destination)
             rig.heartbeat(from: 2)
-            #expect(rig.actions.datagrams.map(\.destination) == [destination])
+            #expect(rig.actions.datagrams.map(\.destination) == [Rig.endpoint(2)])
         }
     }
 }

@@ -60,9 +60,8 @@ extension SetupCommandTests {
             verify(
                 try update("--dry-run db1 10.9.0.2 db4"),
                 is: """
-                    Removed: db2
+                    Moved: db2 to 10.9.0.2
                     Removed: db3
-                    Added: 10.9.0.2
                     Added: db4
                     You would then run:
                       ssh 10.9.0.2 raftctl join, ssh db4 raftctl join, ssh db3 raftctl join, \
