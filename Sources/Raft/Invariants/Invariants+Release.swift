@@ -59,8 +59,11 @@ extension Invariants {
     ) {
         let oldTimes = old.leasePromise.times
         let newTimes = new.leasePromise.times
-        // A peer that finds its cluster to be new has promised nothing.
-        if old.recovery != nil, newTimes.lastAcknowledgement == nil { return }
+        // A peer that finds its cluster to be new, or that an operator vouches for, has promised
+        // nothing.
+        if old.recovery != nil || old.isBootstrapping, newTimes.lastAcknowledgement == nil {
+            return
+        }
         guard let before = old.isLeader ? now : oldTimes.lastAcknowledgement else { return }
         let after = newTimes.lastAcknowledgement ?? .zero
         let promisedEnd = after + new.timing.electionTimeout.lowerBound
