@@ -41,6 +41,8 @@ struct RestartBackoff {
     }
 
     /// Returns what to add to an error's message if the machine may have moved.
+    ///
+    /// It names no command to run, because the machine may as well be a clone.
     static func advice(after error: any Error) -> String {
         guard ServiceManager.isListening else { return "" }
         switch error {
@@ -49,7 +51,7 @@ struct RestartBackoff {
         case let error as PeerIdentificationError where error.owner != nil: break
         default: return ""
         }
-        return "; if this machine has a new name or address, use raftctl update --move"
+        return "; if this machine has a new name or address, see raftctl update --help"
     }
 
     /// Waits until the next attempt is due, which is at once if this machine's addresses change.

@@ -78,9 +78,9 @@ extension Installation {
         guard installedState.owner != nil else { return }
         let file = try invitation.files.configuration(at: paths)
         var check = try IdentityCheck(on: self, names: file.peers.map(\.address))
+        check.isForInvitation = true
         try check.checkThatDataIsNoCopy(alsoAskingAt: file)
-        try check.checkThatDataMatches(
-            file, source: "the invitation", place: "on the inviting machine")
+        try check.checkThatDataMatches(file)
     }
 }
 

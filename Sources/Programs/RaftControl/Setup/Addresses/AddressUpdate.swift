@@ -61,33 +61,39 @@ struct AddressUpdate {
 
         let whereabouts = check.whereabouts
         let ownID = check.state.owner
-        pendingMoves = moves.filter { move in
-            if move.id == ownID { return !whereabouts.isHere(move.new) }
-            return whereabouts.state(of: move) == .newIsAbsent
-                || whereabouts.resolved[move.new]?.isEmpty == true
-        }
-        displacedPeers = moves.filter { pendingMoves.contains($0) || view.report(of: $0.id) == nil }
+        let pending = Self.findPendingMoves(among: moves, ownID: ownID, whereabouts)
+        pendingMoves = pending
+        displacedPeers = moves.filter { pending.contains($0) || view.report(of: $0.id) == nil }
             .map(\.id)
-        // A machine cannot have taken an address that another one is yet to give up.
-        for _ in moves {
-            let vacating = pendingMoves.map(\.old)
-            pendingMoves = moves.filter { [pendingMoves] in
-                pendingMoves.contains($0) || vacating.contains($0.new)
-            }
-        }
         checkableFiles = new.applying(pendingMoves.map(\.reversed))
         if pendingMoves.contains(where: { $0.id == ownID }),
             new.service.options.addresses.contains(where: { $0.problem != nil })
         {
             checkableFiles.service = old.service
         }
-        try check.checkThatDataMatches(
-            checkableFiles.configuration(at: paths), source: paths.clusterFile, place: "here")
+        try check.checkThatDataMatches(checkableFiles.configuration(at: paths))
 
         let silent = moves.filter { whereabouts.state(of: $0) == .oldIsSilent }
         if !silent.isEmpty { notes.append(IdentityCheck.noteAboutOriginals(of: silent.map(\.old))) }
         if !guessed.isEmpty { notes.append(Self.advice(about: guessed, cluster: paths.name)) }
         if !pendingMoves.isEmpty { notes.append(adviceAboutPendingMoves(ownID: ownID)) }
+    }
+
+    private static func findPendingMoves(
+        among moves: [MachineMove], ownID: NodeID?, _ whereabouts: Whereabouts
+    ) -> [MachineMove] {
+        var pending = moves.filter { move in
+            if move.id == ownID { return !whereabouts.isHere(move.new) }
+            return whereabouts.state(of: move) == .newIsAbsent
+                || whereabouts.resolved[move.new]?.isEmpty == true
+        }
+        // A machine cannot have taken an address that another one is yet to give up.
+        while let blocked = moves.first(where: { move in
+            !pending.contains(move) && pending.contains { $0.old == move.new }
+        }) {
+            pending.append(blocked)
+        }
+        return pending
     }
 
     /// Pairs the silent machines that a list removes with the machines that it adds, in their order.

@@ -19,6 +19,15 @@ struct IdentityCheck {
 
     var whereabouts: Whereabouts
 
+    /// Whether the checks are those of `join`, whose errors are usually read on the inviting
+    /// machine.
+    ///
+    /// A command that clears a clone would be harmful there, so the errors say where to run it.
+    var isForInvitation = false
+
+    private var machine: String { isForInvitation ? "the invited machine" : "this machine" }
+    private var here: String { isForInvitation ? "on the invited machine" : "here" }
+
     /// Whether the peer has the option `--listen`, so that its address may be a router's.
     private let mayBeBehindNAT: Bool
 
@@ -97,9 +106,9 @@ struct IdentityCheck {
     mutating func checkThatDataIsNoCopy(alsoAskingAt file: ClusterConfiguration? = nil) throws {
         guard let original = try findOriginal(alsoAskingAt: file) else { return }
         throw CommandError(
-            "this machine has the data of \(ownAddress?.host ?? "a peer"), but that peer answers from "
-                + "another machine, at \(original.hostText). So this machine is a clone, or was "
-                + "replaced. To clear it, run here: \(commandsToClearCopy)")
+            "\(machine) has the data of \(ownAddress?.host ?? "a peer"), but that peer answers from "
+                + "another machine, at \(original.hostText). So \(machine) is a clone, or was "
+                + "replaced. To clear it, run \(here): \(commandsToClearCopy)")
     }
 
     /// Throws if a machine that is said to move still answers, while another one has its new
@@ -145,12 +154,12 @@ struct IdentityCheck {
 
     /// Throws if `file` takes this machine for another peer, or expects it at an address that it
     /// does not have.
-    ///
-    /// `source` names the file in the error. `place` says where to run `raftctl update`.
-    func checkThatDataMatches(_ file: ClusterConfiguration, source: String, place: String) throws {
+    func checkThatDataMatches(_ file: ClusterConfiguration) throws {
         guard let owner = state.owner, let known = file.peer(owner)?.address ?? ownAddress else {
             return
         }
+        let source = isForInvitation ? "the invitation" : state.paths.clusterFile
+        let place = isForInvitation ? "on the inviting machine" : "here"
         func advice(toMoveTo new: PeerAddress) -> String {
             var command = [MachineMove(id: owner, old: known, new: new)].updateCommand(for: name)
             if let other = file.peers.first(where: { $0.address == new && $0.id != owner }),
@@ -162,8 +171,8 @@ struct IdentityCheck {
         }
         if let other = impostor(in: file) {
             throw CommandError(
-                "this machine has the data of \(known.host), but \(source) takes it for "
-                    + "\(other.address.host). If its disk is a clone, clear it here with "
+                "\(machine) has the data of \(known.host), but \(source) takes it for "
+                    + "\(other.address.host). If its disk is a clone, clear it \(here) with "
                     + "\(commandsToClearCopy) first. If it is \(known.host) under a new name or "
                     + "address, \(advice(toMoveTo: other.address))")
         }
@@ -171,8 +180,8 @@ struct IdentityCheck {
             let current = currentAddress(replacing: known, in: file)
         else { return }
         throw CommandError(
-            "\(source) expects this machine at \(known.host), which does not lead here. If that is "
-                + "only a matter of time, run this again later. If this machine is now "
+            "\(source) expects \(machine) at \(known.host), which does not lead to it. If that is "
+                + "only a matter of time, run this again later. If \(machine) is now "
                 + "\(current.host), \(advice(toMoveTo: current))")
     }
 
