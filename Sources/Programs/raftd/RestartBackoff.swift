@@ -8,14 +8,17 @@ import RaftStorage
 /// restarts do not flood the journal.
 ///
 /// The unit restarts `raftd` after 100 ms, which is right after a crash, and Debian 12's systemd
-/// cannot lengthen that delay step by step. So `raftd` waits itself, for as long as it has already
-/// been failing. The first failure is therefore reported at once.
+/// cannot lengthen that delay step by step. So `raftd` waits itself, and the longer it has been
+/// failing, the longer it waits.
 struct RestartBackoff {
     /// The longest wait.
     ///
     /// It also bounds how long a `systemctl start` takes to fail, because systemd joins that command
     /// to the start that is in progress.
     private static let maximum = Duration.seconds(8)
+
+    /// How long the starts may fail without any wait, so that a brief obstacle costs no extra time.
+    private static let gracePeriod = Duration.seconds(5)
 
     private static let pollInterval = Duration.milliseconds(250)
 
@@ -58,7 +61,8 @@ struct RestartBackoff {
     ///
     /// - Returns: `false` if the unit is being stopped.
     func wait(showing reason: String) -> Bool {
-        let deadline = Instant.now + min(marker.recordFailure() ?? Self.maximum, Self.maximum)
+        let backoff = marker.recordFailure().map { max($0 - Self.gracePeriod, .zero) }
+        let deadline = Instant.now + min(backoff ?? Self.maximum, Self.maximum)
         ServiceManager.notify("STATUS=\(reason)")
         guard let signals = try? SignalPipe([.terminate, .interrupt, .hangUp], untilExit: true)
         else { return true }

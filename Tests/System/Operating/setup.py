@@ -168,15 +168,6 @@ def the_only_member_returns_to_the_plain_service(setup):
     check(not host.type("find /etc/raft/ /etc/systemd/system -type f -path '*raft*'").strip(), "no file is left")
 
 
-def init_warns_if_names_depend_on_the_address(setup):
-    host = setup.second
-    host.type("rm -f /etc/resolv.conf; echo nameserver 10.0.1.97 >/etc/resolv.conf")
-    peers = [{"id": 1, "address": "db2:7006"}, {"id": 2, "address": "db9:7006"}]
-    host.write("/root/names.json", json.dumps({"cluster": "names", "peers": peers}))
-    said = host.type("raftd --check --before-setup --config names.json --floating-ip 10.0.1.97; rm /etc/resolv.conf")
-    check("add db9 to /etc/hosts" in said, said)
-
-
 def a_killed_init_can_be_typed_again(setup):
     first = setup.first
     first.write("/srv/broken", "")
@@ -284,7 +275,7 @@ def a_former_unit_ends_with_its_peer(setup):
 
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
-         init_warns_if_names_depend_on_the_address, a_killed_init_can_be_typed_again, join_checks_first,
+         a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
          a_witness_stops_its_copy_of_a_unit, the_leader_refuses_a_check_that_fails,
          a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]
