@@ -200,14 +200,16 @@ def waits_quietly(host):
     """Checks that a peer without its address fails to start, and keeps trying at a low rate."""
     def restarts():
         return int(host.type("systemctl show -P NRestarts raftd@web"))
+
+    def pauses():
+        before = restarts()
+        time.sleep(3)
+        return restarts() == before
     host.type("systemctl restart raftd@web", status=1)
-    # The first attempts follow each other quickly. Without a backoff, there would be four in every second.
-    time.sleep(2)
-    began, before = time.monotonic(), restarts()
-    time.sleep(5)
-    wait(lambda: restarts() > before, "the peer tries again", 60)
-    count, seconds = restarts() - before, time.monotonic() - began
-    check(count < seconds, f"{count} restarts in {seconds:.1f} s")
+    # Without a backoff, there would be four attempts in every second, for ever.
+    wait(pauses, "the attempts slow down", 60)
+    count = restarts()
+    wait(lambda: restarts() > count, "the peer tries again", 60)
 
 
 def move_to_another_address(site):
