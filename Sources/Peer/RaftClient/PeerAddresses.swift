@@ -7,9 +7,10 @@ internal import RaftWire
 /// belongs to.
 ///
 /// A peer's addresses normally come from the cluster file, and host names are resolved in the
-/// background, with an `AddressBook` judging the results. Two other sources can add to them. A peer on this machine may also be tried at the
-/// machine's own addresses. And a peer that has moved gets an *alternate address*, which the client
-/// learns from another peer's report or from a `LocalRedirect`.
+/// background, with an `AddressBook` judging the results. Two other sources can add to them. A peer
+/// on this machine may also be tried at the machine's own addresses. And a peer that has moved gets
+/// an *alternate address*, which the client learns from another peer's report or from a
+/// `LocalRedirect`.
 ///
 /// Peers are identified by their index in the client's configuration.
 struct PeerAddresses {

@@ -44,7 +44,9 @@ extension PeerDirectory {
         }
     }
 
-    /// Whether any other peer has accepted this peer since it started, as none would accept a copy.
+    /// Whether this peer has heard from any other peer since it started.
+    ///
+    /// A copy of a data directory hears nothing, because the others send only to its original.
     private var hasAnyAnswered: Bool { entries.contains { $0.lastHeardTime != nil } }
 
     /// Forgets the addresses of peers that were removed, renamed or replaced.

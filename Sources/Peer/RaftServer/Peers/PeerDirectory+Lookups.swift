@@ -74,7 +74,8 @@ extension PeerDirectory {
 
     /// Records that a DNS lookup has failed, and returns whether that is worth a warning.
     ///
-    /// That is the case once, for a member whose name has not been resolved since this peer started.
+    /// That is the case if the member has no address, or only a remembered one. Further failures in
+    /// a row get no warning.
     mutating func recordLookupFailure(of id: NodeID, at now: Instant) -> Bool {
         guard let index = endLookup(of: id, at: now) else { return false }
         let entry = entries[index]
@@ -113,8 +114,9 @@ extension PeerDirectory.Entry {
     /// their addresses with every heartbeat.
     ///
     /// `isMember` says whether the sender has the member's disk. A sender with another disk cannot
-    /// draw the datagrams away from a proven address. It may be a replaced machine whose record is
-    /// still in the name server, and it would get the vote back whenever its successor reboots.
+    /// draw the datagrams away from a proven address. Suppose that db3 was replaced, and that its
+    /// name still resolves to both machines. If the leader followed the old machine while the new
+    /// one reboots, the old machine would catch up and get the vote back.
     mutating func prefer(_ source: SocketAddress, _ answer: PeerDirectory.Answer, isMember: Bool)
         -> Bool
     {

@@ -76,6 +76,7 @@ extension Command {
     ) { baseContext in
         let arguments = baseContext.arguments
         try arguments.validateRemovedSettings()
+        // Report a malformed `--move` before anything that needs root or the peers.
         _ = try arguments.parseMoves()
         let installation = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)

@@ -29,7 +29,7 @@ struct SharedClusterFiles: Equatable {
         ClusterFileEditor(clusterFileText).shellArguments + service.shellArguments
     }
 
-    /// Describes the settings that were moved, removed or added since `old`, with one line per setting.
+    /// Describes the changes since `old`, with one line per moved machine or changed setting.
     func differences(from old: SharedClusterFiles) -> [String] {
         let moves = moves(since: old)
         let old = old.applying(moves)
