@@ -1,81 +1,33 @@
 internal import Raft
 
-// These tables say which findings are consequences of other findings. The operator is shown only
-// the causes, but hiding a consequence never improves a command's exit status. See `rootCauses` for
-// an example.
-extension Finding.Code {
-    /// Maps each finding code to the codes that can cause it, whichever peers they are about.
-    ///
-    /// For example, any unreachable peer explains why the cluster has no peer to spare.
-    static let clusterWideCauses: [Self: [Self]] = [
-        .secondCluster: [.twoHistories],
-        .awaitsReload: [.removed],
-        .otherLayout: [.removed],
-        .otherMembers: [.awaitsReload],
-        .clusterExists: [.otherTiming, .awaitsReload],
-        .memberHeard: [.otherTiming],
-        .waitsToJoin: [.nothingToJoin, .otherTiming, .awaitsReload],
-        .membersChanging: [.awaitsReload, .otherMembers],
-        .evenNumber: [.awaitsReload],
-        .singlePeer: [.noMajority],
-        .serviceDiffers: [.leaderLacksCommand, .commandMissing, .addressesDiffer],
-        .slowRoundTrip: [.tooFar],
-        .noSpare: diskFaults + [
-            .otherTiming, .unreachable, .outdated, .tooFar, .pathCut, .noVote, .catchingUp,
-            .networkUnfit, .reverted,
-        ],
-    ]
-
-    /// Maps each finding code to the codes that can cause it on the same peers.
-    ///
-    /// For example, a pause of peer 1 explains why the service is not running on peer 1. If a
-    /// finding names several peers, its cause must name all of them too.
-    static let samePeerCauses: [Self: [Self]] = [
-        .serviceNotRunning: [
-            .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
-        ],
-        .unchecked: [.paused],
-        .catchingUp: [.reverted],
-        .unreachable: [.noMajority],
-        .replyShortened: [.narrowPath],
-        .noLease: [.serviceFails],
-        .otherTiming: [.reloadRefused],
-        .awaitsReload: [.reloadRefused],
-        .otherLayout: [.reloadRefused, .needsRestart],
-        .serviceDiffers: [.needsRestart],
-        .needsRestart: [.otherTiming],
-        .noVote: [
-            .diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin, .removed,
-        ],
-        .noSuccessor: [.checkFails, .stillStopping],
-        .failedBefore: [.noSuccessor],
-        .cannotStart: [.noSuccessor, .standbysFail],
-        .drained: [.noEligiblePeer, .successorsDrained],
-        .notReady: diskFaults + [
-            .outdated, .tooFar, .pathCut, .noVote, .catchingUp, .leaderWarming, .standbysFail,
-            .standbysWarming, .stateMachineBlocked, .stateMachineWarming, .reverted,
-        ],
-    ]
-}
-
 extension Finding {
-    /// Returns whether this finding is a cause of another finding, which then does not have to be
-    /// shown.
+    /// A rule by which other findings explain a finding, which then does not have to be shown.
+    ///
+    /// The operator is shown only the causes, but hiding a consequence never improves a command's
+    /// exit status. See `rootCauses` for an example.
+    struct Cause: Sendable {
+        let codes: [Code]
+        let applies: @Sendable (_ cause: Finding, _ consequence: Finding) -> Bool
+
+        /// Causes that count whichever peers they are about.
+        ///
+        /// For example, any unreachable peer explains why the cluster has no peer to spare.
+        static func anywhere(_ codes: [Code]) -> Self { Self(codes: codes) { _, _ in true } }
+
+        static func anywhere(_ codes: Code...) -> Self { anywhere(codes) }
+
+        /// Causes that count only if they name every peer that the consequence names.
+        ///
+        /// For example, a pause of peer 1 explains why the service is not running on peer 1.
+        static func onSamePeers(_ codes: [Code]) -> Self {
+            Self(codes: codes) { $1.peers.allSatisfy($0.peers.contains) }
+        }
+
+        static func onSamePeers(_ codes: Code...) -> Self { onSamePeers(codes) }
+    }
+
     fileprivate func explains(_ other: Finding) -> Bool {
-        // Peers with different timings ignore each other, which looks like a cut path. The timing
-        // explains the cut if the first peer and all the peers that it cannot reach are on opposite
-        // sides of the timing change.
-        if code == .otherTiming, other.code == .pathCut {
-            let sides = other.peers.map(peers.contains)
-            return sides.dropFirst().allSatisfy { $0 != sides[0] }
-        }
-        // The members no longer talk to a removed machine.
-        if code == .removed, other.code == .pathCut {
-            return other.peers.contains(where: peers.contains)
-        }
-        if Code.clusterWideCauses[other.code, default: []].contains(code) { return true }
-        return Code.samePeerCauses[other.code, default: []].contains(code)
-            && other.peers.allSatisfy(peers.contains)
+        other.code.causes().contains { $0.codes.contains(code) && $0.applies(self, other) }
     }
 }
 

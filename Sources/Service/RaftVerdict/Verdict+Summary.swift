@@ -40,7 +40,7 @@ extension Verdict: CustomStringConvertible {
     ///
     /// A command that needs a leader uses this line in its error message.
     package var description: String {
-        let remedy = worstProblem.map { ": \(sentence(for: $0).remedy)" } ?? ""
+        let remedy = worstProblem.map { ": \(remedyText(for: $0))" } ?? ""
         guard let agreedLeader = view.agreement.agreedLeader else {
             return "\(Self.noLeaderText): \(worstCause ?? "")\(remedy)"
         }
@@ -48,6 +48,18 @@ extension Verdict: CustomStringConvertible {
         return Self.joinedBySemicolons(
             view.machines.describe(agreedLeader), agreementSummary, spare, worstCause)
             + remedy
+    }
+
+    /// The message with which `raftctl wait --ready` succeeds.
+    ///
+    /// An earlier failure on every follower does not hold up a rolling restart, or nobody could
+    /// roll out the fix. However, such a cluster must not be called ready.
+    package var readinessMessage: String {
+        let lacksSuccessor =
+            view.serviceName != nil && view.sparePeerCount > 0 && view.serviceSuccessors.isEmpty
+        return lacksSuccessor
+            ? "the peers of \(view.cluster) have caught up: \(summaryWithCause)"
+            : "\(view.cluster) is ready: \(summaryWithCause)"
     }
 
     private static let noLeaderText = "no agreed leader"
@@ -100,7 +112,7 @@ extension Verdict: CustomStringConvertible {
         guard !serviceHosts.isEmpty else { return "\(name) \(serviceDownPhrase)" }
         let command = view.leaderReport?.command
         let state =
-            if command?.repeatedFailureDescription != nil {
+            if command?.isRetryingAfterFailures == true {
                 "is unstable"
             } else if findings.contains(where: { $0.code == .unchecked }) {
                 "is starting"
@@ -117,7 +129,7 @@ extension Verdict: CustomStringConvertible {
     private var serviceHosts: [NodeID] {
         view.ids { peer in
             guard peer.isLeader, let command = peer.command else { return false }
-            return command.state == .running && command.reason == nil
+            return command.state == .running && command.problem != .obstructed
                 && command.waitingStandby != .warming
         }
     }

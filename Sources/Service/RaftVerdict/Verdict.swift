@@ -12,12 +12,13 @@ internal import RaftWire
 ///
 /// A verdict is built in three steps:
 ///
-/// 1. The extensions of `ClusterView` in the `Detection` folder examine the reports. They produce a
-///    ``Finding`` for every problem, and the result is ``allFindings``.
-/// 2. The rules in `Precedence.swift` hide each finding that is merely a consequence of another.
-///    For example, an unreachable peer explains why the cluster cannot lose another peer. The
-///    result is ``findings``.
+/// 1. The reports are examined, which gives a ``Finding`` for every problem. The result is
+///    ``allFindings``.
+/// 2. Each finding that is merely a consequence of another is hidden. For example, an unreachable
+///    peer explains why the cluster cannot lose another peer. The result is ``findings``.
 /// 3. ``sentence(for:)`` puts each finding into words, and suggests one next step.
+///
+/// The folder `Findings` declares what these steps need to know about each kind of finding.
 ///
 /// ``hasOneLeader``, ``passesCheck`` and ``isReady`` reduce the findings to the exit statuses of
 /// the commands.
@@ -44,9 +45,9 @@ package struct Verdict: Sendable {
     package init(_ view: ClusterView, adding local: [Finding] = []) {
         self.view = view
         let parts = [
-            view.electionFindings, view.membershipFindings, view.clusterFileFindings,
-            view.pathFindings,
-            view.peerFindings, view.storeFindings, view.serviceFindings, view.addressFindings,
+            view.declaredFindings, view.electionFindings, view.membershipFindings,
+            view.clusterFileFindings, view.pathFindings, view.peerFindings, view.storeFindings,
+            view.runningServiceFindings, view.takeoverFindings, view.addressFindings,
             view.redundancyFindings, local,
         ]
         allFindings = parts.flatMap(\.self).worstFirst

@@ -15,7 +15,7 @@ struct AdviceTests {
 
     private func remedy(_ code: Finding.Code, _ view: ClusterView) -> String? {
         view.verdict.findings.first { $0.code == code }.map {
-            view.verdict.sentence(for: $0).remedy
+            view.verdict.remedyText(for: $0)
         }
     }
 
@@ -62,9 +62,10 @@ struct AdviceTests {
         #expect(
             remedy(.drained, view)
                 == "the service is down, so if it can run there, run raftctl undrain 3")
-        let machines = MachineNames(try cluster(of: 3) { "db\($0)" })
+        let named = ClusterView(of: [], in: try cluster(of: 3) { "db\($0)" })
+        let commands: Remedy = "\(named.undrainCommands(for: [NodeID(2), NodeID(3)]))"
         #expect(
-            machines.undrainCommand(for: [NodeID(2), NodeID(3)])
+            commands.text
                 == "raftctl undrain db2 && raftctl undrain db3")
     }
 

@@ -440,7 +440,7 @@ struct FindingTests {
         let view = try servingView { $0[0].mayBootstrap = false }
         #expect(checkAndReadiness(view) == [true, true])
         #expect(
-            view.verdict.findings.map { view.verdict.sentence(for: $0).remedy } == [
+            view.verdict.findings.map { view.verdict.remedyText(for: $0) } == [
                 "add it to the cluster.json of peers 2 and 3 and of this machine, and reload"
             ])
     }

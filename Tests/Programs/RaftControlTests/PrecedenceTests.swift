@@ -24,11 +24,9 @@ struct PrecedenceTests {
         "the cause-and-effect relation between health findings has no cycle",
         arguments: Finding.Code.allCases)
     func noCircle(code: Finding.Code) {
-        let clusterWideCauses = Finding.Code.clusterWideCauses.merging(
-            Finding.Code.samePeerCauses, uniquingKeysWith: +)
         var reached: Set = [code]
-        for _ in clusterWideCauses {
-            reached = Set(reached.flatMap { clusterWideCauses[$0] ?? [] })
+        for _ in Finding.Code.allCases {
+            reached = Set(reached.flatMap { $0.causes() }.flatMap(\.codes))
         }
         #expect(reached == [])
     }
@@ -39,7 +37,7 @@ struct PrecedenceTests {
     func severity() throws {
         for verdict in try faultyViews().prefix(300).map(\.verdict) {
             #expect(verdict.findings.first?.severity ?? .advice == verdict.severity)
-            #expect(verdict.findings.allSatisfy { !verdict.sentence(for: $0).remedy.isEmpty })
+            #expect(verdict.findings.allSatisfy { !verdict.remedyText(for: $0).isEmpty })
         }
     }
 

@@ -43,7 +43,8 @@ struct UnitVerdictTests {
         let finding = try #require(verdict.findings.first { $0.code == .serviceFails })
         let sentence = verdict.sentence(for: finding)
         #expect(sentence.cause.hasPrefix("nginx on ") && sentence.cause.hasSuffix(" \(expected)"))
-        #expect(sentence.remedy == "to see why, run journalctl -u nginx.service there")
+        #expect(
+            verdict.remedyText(for: finding) == "to see why, run journalctl -u nginx.service there")
     }
 
     @Test("raftctl check fails if the service's unit is stuck stopping on a follower")

@@ -42,6 +42,11 @@ private struct Strings {
         typeName = String(reflecting: type)
         missing = expected.filter { Value(rawValue: $0) == nil }
     }
+
+    init(_ type: Finding.Code.Type, _ expected: [String]) {
+        typeName = String(reflecting: type)
+        missing = expected.filter { !type.allCases.map(\.rawValue).contains($0) }
+    }
 }
 
 private let pinnedStrings: [Strings] = [

@@ -142,9 +142,7 @@ extension Raftctl {
 
             """
                 + Finding.Severity.allCases.reversed().map { severity in
-                    let codes = Finding.Code.allCases.filter {
-                        $0.defaultImpact.severity == severity
-                    }
+                    let codes = Finding.Code.allCases.filter { $0.severity == severity }
                     return "\(severity)\n  " + codes.map(\.rawValue).joined(separator: ", ")
                 }.joined(separator: "\n")),
         .init(

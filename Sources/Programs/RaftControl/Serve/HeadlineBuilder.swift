@@ -49,8 +49,10 @@ struct HeadlineBuilder {
             colour == .bad ? headline.tone : colour.tone
         }
         headline.findings = verdict.findings.map { finding in
-            let (cause, remedy) = verdict.sentence(for: finding)
-            return .init(cause: cause, remedy: remedy, tone: displayedTone(finding.severity.colour))
+            .init(
+                cause: verdict.sentence(for: finding).cause,
+                remedy: verdict.remedyText(for: finding),
+                tone: displayedTone(finding.severity.colour))
         }
         headline.machineStatuses = view.peers.map { peer in
             let cell = verdict.statusCell(of: peer)

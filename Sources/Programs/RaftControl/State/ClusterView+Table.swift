@@ -167,7 +167,7 @@ extension CommandReport {
         let standby = state == .idle ? waitingStandby : nil
         let word = standby?.rawValue ?? state.rawValue
         if let problemDescription {
-            return problemDescription == reason?.printable
+            return problem == .obstructed
                 ? "\(word): \(problemDescription)" : problemDescription
         }
         let showsDuration = standby != nil || state == .running

@@ -87,30 +87,19 @@ extension Verdict {
 
 // These methods turn the findings about one peer into cells for its row in a table.
 extension Verdict {
-    /// The short table labels for problems with a peer itself, such as a full disk.
-    private static let conditionLabels: [Finding.Code: String] = [
-        .unreachable: "unreachable", .logDamaged: "log damaged", .diskReadOnly: "disk read-only",
-        .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
-        .filesRewritten: "files rewritten", .tooFar: "too far", .noVote: "no vote yet",
-        .catchingUp: "catching up", .drained: "drained", .paused: "paused",
-        .stateMachineBlocked: "blocked", .stateMachineWarming: "warming",
-    ]
-
-    /// The short table labels for the ways in which the service can fail on a peer.
-    private static let failureLabels: [Finding.Code: String] = [
-        .serviceFails: "failing", .cleanupFailed: "cleanup failed", .failedBefore: "failed",
-        .checkFails: "failing", .stillStopping: "stopping",
-        .cannotStart: "cannot start", .networkUnfit: "cannot start",
-    ]
-
     /// Returns a table cell with the label of a peer's most severe finding.
     ///
-    /// Only findings that have an entry in `labels` count. The result is `nil` if there is none.
-    private func worstFindingCell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell?
+    /// Only findings for whose label `text` returns a value count. The result is `nil` if there is
+    /// none.
+    private func worstFindingCell(about id: NodeID, _ text: (Finding.Label) -> String?) -> Table
+        .Cell?
     {
-        worstFinding(among: Array(labels.keys), about: id).map {
-            .init(labels[$0.code] ?? "", $0.severity.colour)
+        for finding in allFindings where finding.peers.contains(id) {
+            if let text = finding.code.label.flatMap(text) {
+                return .init(text, finding.severity.colour)
+            }
         }
+        return nil
     }
 
     /// Returns a table cell that names a peer's problem, such as "disk full".
@@ -118,14 +107,19 @@ extension Verdict {
     /// The result is `nil` if the peer is a fully working member.
     func problemCell(of id: NodeID) -> Table.Cell? {
         let isNonMember = view.report(of: id) != nil && !view.members.contains(id)
-        return isNonMember
-            ? .init("no member", .doubtful) : worstFindingCell(Self.conditionLabels, about: id)
+        guard !isNonMember else { return .init("no member", .doubtful) }
+        return worstFindingCell(about: id) {
+            if case .condition(let text) = $0 { text } else { nil }
+        }
     }
 
     /// Returns a table cell that says in a word or two what a peer is doing for the service, such
     /// as "running" or "witness".
     func activityCell(of peer: StateReport) -> Table.Cell {
-        if let failure = worstFindingCell(Self.failureLabels, about: peer.id) { return failure }
+        let failure = worstFindingCell(about: peer.id) {
+            if case .failure(let text) = $0 { text } else { nil }
+        }
+        if let failure { return failure }
         if peer.priority == 0 { return .init("witness", .faint) }
         let absence = worstFinding(
             among: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)

@@ -91,7 +91,7 @@ extension CommandReport {
     fileprivate var isUnableToStart: Bool {
         switch health.takeover {
         case .unable: true
-        case .warming: reason != nil
+        case .warming: isWarmUpFailing
         case .ready, .doubtful: false
         }
     }

@@ -6,10 +6,9 @@ internal import RaftWire
 // Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`),
 // and whether the peers have the same options for the service.
 extension ClusterView {
-    /// The findings about the cluster files, such as a rejected reload or files that differ.
+    /// The findings about the cluster files, such as files that differ.
     var clusterFileFindings: [Finding] {
-        makeFindings(.reloadRefused, groupedBy: \.reloadError)
-            + makeFindings(.needsRestart, groupedBy: \.restartKeys) + fileMismatchFindings
+        fileMismatchFindings
             + mixedBootstrapFindings + sharedHostFindings + serviceMismatchFindings
     }
 

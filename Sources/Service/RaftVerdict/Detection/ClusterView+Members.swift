@@ -54,7 +54,6 @@ extension ClusterView {
         }
         var found =
             ForeignPeer.foreignPeerFindings(observations) + splitClusterFindings
-            + makeFindings(.waitsToJoin, where: \.isWaitingToJoin)
         if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
         found += removedMachineFindings
         if leaderReport?.isChangingMembers == true { found.append(Finding(.membersChanging)) }
@@ -107,7 +106,7 @@ extension StateReport {
 
     /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
     /// heard from one.
-    fileprivate var isWaitingToJoin: Bool { !mayBootstrap && hasEmptyDisk && foreignPeer == nil }
+    var isWaitingToJoin: Bool { !mayBootstrap && hasEmptyDisk && foreignPeer == nil }
 }
 
 extension ForeignPeer {

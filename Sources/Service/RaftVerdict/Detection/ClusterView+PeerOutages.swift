@@ -8,9 +8,11 @@ extension ClusterView {
     /// A single reply cannot establish an agreed leader, so any peer that claims to lead is treated
     /// as the leader.
     package var outagesKnownToSinglePeers: [Finding] {
-        let anywhere = (membershipFindings + serviceFindings + addressFindings).filter {
-            $0.severity == .outage
-        }
+        let parts = [
+            membershipFindings, runningServiceFindings, declaredFindings, takeoverFindings,
+            addressFindings,
+        ]
+        let anywhere = parts.joined().filter { $0.severity == .outage }
         let onLeaders = reports.filter(\.isLeader).flatMap { leader in
             // Health checks do not run while a peer is paused, so an unchecked service may well be
             // working.

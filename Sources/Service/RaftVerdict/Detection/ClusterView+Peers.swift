@@ -6,24 +6,14 @@ package import RaftWire
 // Detects the problems that keep a peer from replacing a failed peer, and those that keep the
 // key-value store from accepting writes.
 extension ClusterView {
-    /// The findings about individual peers, such as a peer that is unreachable, has a disk fault or
-    /// is still catching up.
+    /// The findings about individual peers, such as a peer that is unreachable or may not vote.
     var peerFindings: [Finding] {
         let parts: [[Finding]] = [
             unreachableFindings,
             makeFindings(.outdated) { outdatedPeers.contains($0.id) },
-            makeFindings(.logDamaged) { $0.diskFault == .damaged },
-            makeFindings(.diskReadOnly) { $0.diskFault == .readOnly },
-            makeFindings(.diskUnwritable) { $0.diskFault == .unwritable },
-            makeFindings(.filesRewritten) { $0.diskFault == .rewritten },
-            makeFindings(.diskHung, where: \.isDiskHung),
-            makeFindings(.diskFull, where: \.isDiskFull),
-            makeFindings(.replyShortened, where: \.isShortened),
             makeFindings(.tooFar) { distantPeers.contains($0.id) }.map {
                 $0.escalatedToFault(if: sparePeerCount == 0)
             },
-            makeFindings(.drained, where: \.isDrained),
-            makeFindings(.catchingUp, groupedBy: \.catchUp?.remainingDescription),
             makeFindings(.noVote) { peer -> String? in
                 guard peer.mayVote == false, members.contains(peer.id) else { return nil }
                 return peer.awaitedPeers.isEmpty ? "" : machines.namesJoinedByAnd(peer.awaitedPeers)
@@ -97,7 +87,7 @@ extension ClusterView {
         guard let own = peer.report, own.isWillingToLead else { return nil }
         if own.hasSlowStateMachine { return .stateMachineBehind }
         guard let command = own.command, command.waitingStandby == .warming else { return nil }
-        return command.reason == nil ? .standbyWarming : .standbyFailing
+        return command.isWarmUpFailing ? .standbyFailing : .standbyWarming
     }
 
     /// Returns the first reason why a peer does not count toward the majority that commits entries.
@@ -135,16 +125,5 @@ extension StateReport {
 
     fileprivate var canWriteToDisk: Bool {
         !isDiskFull && !isDiskHung && diskFault != .readOnly && diskFault != .unwritable
-    }
-}
-
-extension CatchUpProgress {
-    /// What the peer still has to receive, such as `12 entries` or `340 kB of a snapshot`.
-    fileprivate var remainingDescription: String {
-        switch self {
-        case .entries(let missing): missing == 1 ? "1 entry" : "\(missing) entries"
-        case .snapshot(let received, let bytes):
-            "\((bytes - min(bytes, received)) / 1_000) kB of a snapshot"
-        }
     }
 }

@@ -6,24 +6,17 @@ package import RaftWire
 // Checks whether the user's service runs on the leader, and whether another peer could take it
 // over.
 extension ClusterView {
-    /// The findings about the user's service, on the leader and on the peers that might take it
-    /// over.
-    var serviceFindings: [Finding] {
+    /// The findings about whether the service runs on the leader.
+    var runningServiceFindings: [Finding] { leaderServiceFindings + missingCommandFindings }
+
+    /// The findings about whether another peer could take over the service.
+    var takeoverFindings: [Finding] {
         let leader = leaderReport?.id
         let parts: [[Finding]] = [
-            leaderServiceFindings, missingCommandFindings,
             noSuccessorFindings.filter { $0.code != .commandMissing },
-            makeFindings(.gateLost) { $0.command?.lacksGate == true },
-            makeFindings(.gateOutdated) { $0.command?.hasOutdatedGate == true },
-            makeFindings(.gateExposesRoot, groupedBy: \.command?.pathThatExposesRoot),
-            makeFindings(.unstoppableWork) { $0.command?.hasUnstoppableWork == true },
-            makeFindings(.ungatedUnit, groupedBy: \.command?.ungatedUnit),
-            makeFindings(.paused, where: \.isPaused),
             makeFindings(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
-            makeFindings(.cleanupFailed, groupedBy: \.command?.cleanupFailure),
-            makeFindings(.hookFailed, where: \.hasFailedHook),
             makeFindings(.checkFails) { $0.id != leader && $0.failsHealthCheck },
             makeFindings(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
@@ -32,12 +25,6 @@ extension ClusterView {
             },
             makeFindings(.mayNotStart, groupedBy: { mayLead($0) ? $0.command?.startDoubt : nil }),
             earlierFailureFindings, passedOverFindings, stateMachineFindings,
-            makeFindings(
-                .interrupted,
-                groupedBy: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
-            // This is only advice, because the service may never use its right to switch to another
-            // user.
-            makeFindings(.mayEscape) { $0.command?.mayEscape == true },
             reports.contains { $0.command?.standby != nil }
                 ? makeFindings(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
         ]
@@ -115,7 +102,7 @@ extension ClusterView {
             + makeFindings(.passedOverForRestart, where: isPassedOver(for: .restartPolicy))
     }
 
-    /// The findings about state machines that are blocked, are behind, or cannot take a snapshot.
+    /// The findings about state machines that are blocked or behind.
     ///
     /// If the leader's state machine is blocked or behind, the severity is `outage`. If that is
     /// true of every possible successor instead, the severity is `fault`.
@@ -124,14 +111,13 @@ extension ClusterView {
             $0.stateMachineFault == .warming && $0.isWillingToLead
         }
         let slow = makeFindings(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
-        return makeFindings(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
-            + slow.map {
-                var finding = $0.escalatedToFault(if: successors.allSatisfy(\.hasSlowStateMachine))
-                if leaderReport.map({ finding.peers.contains($0.id) }) == true {
-                    finding.severity = .outage
-                }
-                return finding
+        return slow.map {
+            var finding = $0.escalatedToFault(if: successors.allSatisfy(\.hasSlowStateMachine))
+            if leaderReport.map({ finding.peers.contains($0.id) }) == true {
+                finding.severity = .outage
             }
+            return finding
+        }
     }
 
     private var leaderServiceFindings: [Finding] {
@@ -143,8 +129,8 @@ extension ClusterView {
     /// The list is empty if the service works there, or if the peer has no service.
     func serviceProblems(onLeader leader: StateReport) -> [Finding] {
         guard let command = leader.command else { return [] }
-        if let detail = command.problemPredicate {
-            return [Finding(.serviceFails, [leader.id], detail: detail)]
+        if command.problem != nil {
+            return [Finding(.serviceFails, [leader.id], detail: command.problemPredicate ?? "")]
         }
         if command.waitingStandby == .warming { return [Finding(.leaderWarming, [leader.id])] }
         if command.state != .running {
@@ -193,7 +179,7 @@ extension ClusterView {
             return [Finding(.noSuccessor, ids, detail: reasons.joined(separator: "; "))]
         }
         return [
-            Finding(warming.contains { $0.reason == nil } ? .standbysWarming : .standbysFail, ids)
+            Finding(warming.allSatisfy(\.isWarmUpFailing) ? .standbysFail : .standbysWarming, ids)
         ]
     }
 
@@ -266,8 +252,8 @@ extension CommandReport {
     ///
     /// It is `nil` if the follower reports no such problem.
     fileprivate var startError: String? {
-        if state == .cannotStart { return reason ?? "unknown reason" }
-        return state == .idle ? reason : nil
+        let isUnable = problem == .cannotStart || problem == .obstructed && state == .idle
+        return isUnable ? reason ?? "unknown reason" : nil
     }
 
     /// Whether this peer would be unable to run the service if it became the leader now.

@@ -52,7 +52,7 @@ struct ProofDeadline: Sendable {
         else { return false }
         return switch command.state {
         case .starting: now <= deadline.end + command.timeInState
-        case .running: command.reason == nil
+        case .running: command.problem != .obstructed
         case .failingCheck, .stopping: true
         case .idle, .backingOff, .cannotStart: false
         }

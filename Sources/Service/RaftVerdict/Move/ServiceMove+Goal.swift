@@ -46,7 +46,7 @@ extension ClusterView {
         let code: Finding.Code? =
             switch command.health.takeover {
             case .ready, .doubtful, .unable(.start): nil
-            case .warming: command.reason == nil ? .standbysWarming : .cannotStart
+            case .warming: command.isWarmUpFailing ? .cannotStart : .standbysWarming
             case .unable(.program): .cannotStart
             case .unable(.network): .networkUnfit
             case .unable(.stuck): .stillStopping

@@ -326,7 +326,8 @@ extension ServiceMove {
     func isStartingAtDestination(_ view: ClusterView) -> Bool {
         guard let leader = view.leaderReport, goal.accepts(leader.id) else { return false }
         guard let command = leader.command else { return !leader.lacksCommand }
-        return [.idle, .starting, .running].contains(command.state) && command.reason == nil
+        return [.idle, .starting, .running].contains(command.state)
+            && command.problem != .obstructed
             && command.health.blocker == nil
     }
 }

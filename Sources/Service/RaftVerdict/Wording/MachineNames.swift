@@ -73,14 +73,12 @@ package struct MachineNames {
     }
 
     /// Returns the word that selects a peer on the command line of `raftctl`, such as `db-2` or `2`.
-    package func operand(for id: NodeID) -> String {
-        usesHostNames && peers.contains { $0.id == id } ? name(of: id).shellQuoted : "\(id)"
+    package func argument(for id: NodeID) -> String {
+        usesHostNames && peers.contains { $0.id == id } ? name(of: id) : "\(id)"
     }
 
-    /// Returns a command line that undrains the given peers, on whichever machine it is run.
-    package func undrainCommand(for ids: [NodeID]) -> String {
-        ids.map { "raftctl undrain \(operand(for: $0))" }.joined(separator: " && ")
-    }
+    /// Returns ``argument(for:)``, quoted for a shell.
+    package func operand(for id: NodeID) -> String { argument(for: id).shellQuoted }
 
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: LeaderAndTerm) -> String {

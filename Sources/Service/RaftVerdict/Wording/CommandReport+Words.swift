@@ -8,13 +8,15 @@ extension CommandReport {
     ///
     /// It is `nil` if there is no problem.
     package var problemDescription: String? {
-        switch state {
-        case .idle, .starting, .running, .stopping: reason?.printable ?? repeatedFailureDescription
-        case .backingOff:
+        switch problem {
+        case nil: nil
+        case .obstructed: reason?.printable
+        case .failsRepeatedly: repeatedFailureDescription
+        case .exited:
             unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit)" }
                 ?? "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
-        case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
+        case .failsCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
         }
     }
 
@@ -22,21 +24,14 @@ extension CommandReport {
     ///
     /// It is `nil` if there is no problem.
     package var problemPredicate: String? {
-        let isPlainReason =
-            [.idle, .starting, .running, .stopping].contains(state) && reason != nil
-        return problemDescription.map { isPlainReason ? "does not run, because \($0)" : $0 }
+        problemDescription.map { problem == .obstructed ? "does not run, because \($0)" : $0 }
     }
 
     /// A phrase for a service in a crash loop, such as `keeps failing with status 1, 3 times in a
     /// row`.
-    ///
-    /// It describes a service that has just been started after failures here or on other machines.
-    /// The value is `nil` while the service is stopped, and once the new run is proven.
-    package var repeatedFailureDescription: String? {
-        guard state == .starting || state == .running else { return nil }
+    private var repeatedFailureDescription: String {
         guard let failures else {
-            return health.isFailingRepeatedly
-                ? "has yet to prove that it works, after several failed runs in a row" : nil
+            return "has yet to prove that it works, after several failed runs in a row"
         }
         let status = lastStatus.map { " with status \($0)" } ?? ""
         let how = failedCheck ? " its check" : status

@@ -1,0 +1,117 @@
+internal import Raft
+internal import RaftClient
+internal import RaftCommandLine
+internal import RaftWire
+
+// The findings that explain why no peer leads and holds the lease.
+extension Finding.Code {
+    /// Several peers claim to lead the same term.
+    package static let twoLeaders = Finding.Code(
+        "twoLeaders", .outage
+    ) {
+        Sentence(
+            "\($0.names) lead term \($0.detail) at the same time, after forged datagrams or lost votes",
+            remedy: "restart all of them but one, and sign datagrams (\(mention: "keygen"))")
+    }
+
+    /// A peer has reached the highest possible term, so no further election can take place.
+    package static let termsExhausted = Finding.Code(
+        "termsExhausted", .outage
+    ) {
+        Sentence(
+            "\($0.names) \($0.are) in the highest possible term, which was forged",
+            remedy:
+                "save the store and use a signing key, as in \"Start over with a new cluster\" in the manual"
+        )
+    }
+
+    /// All peers that replied have empty disks, and `"bootstrap": false` forbids creating a
+    /// cluster.
+    package static let nothingToJoin = Finding.Code(
+        "nothingToJoin", .outage
+    ) {
+        Sentence(
+            "no peer that answers has a cluster to join, and \(Wording.noBootstrap) forbids \($0.names) to create one",
+            remedy: "start a member, or if all disks are new, set it to true for one start")
+    }
+
+    /// Too few members still have their data, and `"bootstrap": false` forbids an automatic
+    /// recovery.
+    package static let disksMissing = Finding.Code(
+        "disksMissing", .outage
+    ) { _ in
+        Sentence(
+            "a majority of the members is down or has lost its data, and \(Wording.noBootstrap) forbids an automatic recovery",
+            remedy:
+                "start the members, or mount their disks; if those are gone for good, run \(.raftctl("recover"))"
+        )
+    }
+
+    /// A majority of the peers replied, but none of them is willing to lead.
+    package static let noEligiblePeer = Finding.Code(
+        "noEligiblePeer", .outage
+    ) { $0.view.noEligiblePeerSentence }
+
+    /// A majority of the members replied, but they do not agree on a leader.
+    package static let noLeader = Finding.Code(
+        "noLeader", .outage
+    ) { $0.view.noLeaderSentence }
+
+    /// The leader does not hold the leader lease, without which the service must not run.
+    package static let noLease = Finding.Code(
+        "noLease", .fault, causes: [.onSamePeers(.serviceFails)]
+    ) {
+        Sentence(
+            "the leader does not hold the lease",
+            remedy: "if that lasts, \($0.isLoopback ? $0.seeLog : "check its network")")
+    }
+
+    /// The codes that explain why the cluster has no agreed leader.
+    static let electionFailures: [Finding.Code] = [
+        .twoLeaders, .termsExhausted, .nothingToJoin, .disksMissing, .noEligiblePeer, .noMajority,
+        .noLeader,
+    ]
+}
+
+extension ClusterView {
+    fileprivate var noEligiblePeerSentence: Sentence {
+        let drained = ids { $0.isDrained && $0.priority != 0 }
+        let orUndrain: Remedy = drained.isEmpty ? "" : ", or use \(undrainCommands(for: drained))"
+        guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
+            return Sentence(
+                "no peer that may lead can have the floating address",
+                remedy: "check their networks\(orUndrain)")
+        }
+        let witnesses = reports.count { $0.priority == 0 }
+        let start: Remedy = "start one of the others"
+        guard witnesses < reports.count else {
+            return Sentence("only peers of priority 0 are left", remedy: start)
+        }
+        let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
+        return Sentence(cause, remedy: "\(start)\(orUndrain)")
+    }
+
+    fileprivate var noLeaderSentence: Sentence {
+        let wait: Remedy = "wait for an election with \(.raftctl("wait"))"
+        switch agreement {
+        case .leaderSilent(let named):
+            let command = AdvisedCommand.raftctl("wait", "--not", "\(named.leader)")
+            let firewall =
+                peersPossiblyBehindFirewall(among: [named.leader]).isEmpty
+                ? "" : "; if none comes, check the leader's firewall"
+            return Sentence(
+                "the others say that \(machines.describe(named)), but it does not answer",
+                remedy: "wait for an election with \(command)\(firewall)")
+        case .leaderDenies(let named, let role, let term):
+            return Sentence(
+                "the others say that \(machines.describe(named)), but it is a \(role.rawValue) in term \(term)",
+                remedy: wait)
+        case .divided(let all):
+            return Sentence(
+                "the peers disagree (\(all.map(machines.describe).joined(separator: "; ")))",
+                remedy: wait)
+        case .noLeaderKnown, .leader, .tooFewReplies, .multipleLeaders:
+            return Sentence("no peer that answers knows a leader", remedy: wait)
+        }
+    }
+}

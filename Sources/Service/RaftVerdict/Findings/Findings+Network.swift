@@ -1,0 +1,112 @@
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// The findings about the network between the machines.
+extension Finding.Code {
+    /// Some peers reply to the client, but cannot reach each other.
+    package static let pathCut = Finding.Code(
+        "pathCut", .warning, causes: [.timingOnOppositeSides, .removalOfEitherEnd]
+    ) {
+        let first = $0.view.machines.namesJoinedByAnd([$0.peers[0]])
+        let others = $0.view.machines.namesJoinedByAnd(Array($0.peers.dropFirst()))
+        return Sentence(
+            "the path between \(first) and \(others) is cut",
+            remedy: $0.isLoopback
+                ? "check that they have the same keys"
+                : "check the firewalls, in both directions, and the keys")
+    }
+
+    /// A peer is still probing whether it can reach all other members.
+    package static let pathsUntried = Finding.Code(
+        "pathsUntried", .advice, holdsRollout: true
+    ) {
+        Sentence("\($0.names) \($0.have) not heard all others yet", remedy: "wait")
+    }
+
+    /// The network path to a peer carries short datagrams, but loses long ones.
+    package static let narrowPath = Finding.Code(
+        "narrowPath", .fault
+    ) {
+        Sentence(
+            "the path to \($0.names) carries datagrams of \(Limits.queryBytes) bytes, but loses those "
+                + "of \(Limits.datagramBytes), so a long value would stop the store",
+            remedy: "give the path an MTU of 1280 or more")
+    }
+
+    /// A follower's round trips are too long to keep the leader's lease alive.
+    package static let tooFar = Finding.Code(
+        "tooFar", .warning, label: .condition("too far")
+    ) {
+        Sentence(
+            "\($0.names) \($0.are) too far from the leader to renew its lease in time",
+            remedy: $0.electionTimeoutAdvice($0.view.leaderReport?.suggestedElectionTimeout)
+                ?? "\(Observation.advice(nil))")
+    }
+
+    /// The round trip from the client's machine to a peer is too long for the election timeout.
+    package static let slowRoundTrip = Finding.Code(
+        "slowRoundTrip", .fault, causes: [.anywhere(.tooFar)]
+    ) {
+        Sentence(
+            "the round trip to \($0.names) is too long for the timing",
+            remedy: $0.substitutingFileName(in: $0.detail))
+    }
+
+    /// The service was stopped within the last hour because the leader lease expired.
+    package static let interrupted = Finding.Code(
+        "interrupted", .warning,
+        detection: .peers(groupedBy: {
+            $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" }
+        })
+    ) {
+        let timeout = $0.view.reports.compactMap(\.command?.suggestedElectionTimeout).max()
+        return Sentence(
+            "an expired lease has stopped the service on \($0.names) \($0.detail) within an hour",
+            remedy: $0.electionTimeoutAdvice(timeout)
+                ?? "find out why \($0.isLoopback ? "a peer" : "the network or a machine") was silent"
+        )
+    }
+
+    /// A peer's datagrams are dropped as replays, which suggests that it was reverted to a VM
+    /// snapshot.
+    package static let reverted = Finding.Code(
+        "reverted", .fault
+    ) {
+        Sentence(
+            "\($0.names) may have been reverted to a virtual machine's snapshot, because "
+                + "\($0.isOnePeer ? "its" : "their") datagrams keep counting as replayed",
+            remedy: """
+                stop raftd there, empty its data directory, and start it, one machine at a time; \
+                the old data may lack votes that the peer has cast
+                """)
+    }
+}
+
+extension Finding.Cause {
+    /// Peers with different timings ignore each other, which looks like a cut path.
+    ///
+    /// The timing explains the cut if the first peer and all the peers that it cannot reach are on
+    /// opposite sides of the timing change.
+    fileprivate static let timingOnOppositeSides = Self(codes: [.otherTiming]) { timing, cut in
+        let sides = cut.peers.map(timing.peers.contains)
+        return sides.dropFirst().allSatisfy { $0 != sides[0] }
+    }
+
+    /// The members no longer talk to a removed machine.
+    fileprivate static let removalOfEitherEnd = Self(codes: [.removed]) { removal, cut in
+        cut.peers.contains(where: removal.peers.contains)
+    }
+}
+
+extension Wording {
+    /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
+    /// is given.
+    fileprivate func electionTimeoutAdvice(_ shortestTimeout: Duration?) -> Remedy? {
+        guard let shortestTimeout else { return nil }
+        let update = AdvisedCommand.setup(
+            "update", view.cluster, "--election-timeout", "\(shortestTimeout.milliseconds)ms")
+        let edit = Observation.advice(Timing(shortestTimeout: shortestTimeout).electionTimeout)
+        return "run \(update), or \(substitutingFileName(in: edit))"
+    }
+}

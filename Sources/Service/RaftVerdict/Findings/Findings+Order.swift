@@ -1,0 +1,28 @@
+extension Finding.Code: CaseIterable {
+    /// All codes.
+    ///
+    /// Of two findings with the same severity, the one whose code comes first is reported first.
+    package static let allCases: [Finding.Code] = [
+        // Outages
+        .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin, .disksMissing,
+        .noEligiblePeer, .noMajority, .noLeader, .gateLost, .leaderLacksCommand, .serviceFails,
+        .leaderWarming, .serviceNotRunning, .strayAddress, .stillStopping,
+        // Faults
+        .reverted, .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers,
+        .unreachable, .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable,
+        .diskHung, .diskFull, .filesRewritten, .storeStalled, .storeFull, .narrowPath,
+        .slowRoundTrip, .noLease, .commandMissing, .addressesDiffer, .cleanupFailed, .noSuccessor,
+        .standbysFail, .standbysWarming, .replyShortened, .ungatedUnit, .stateMachineBlocked,
+        .snapshotFails,
+        // Warnings
+        .paused, .stateMachineWarming, .gateOutdated, .gateExposesRoot, .unstoppableWork, .tooFar,
+        .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .removed, .membersChanging,
+        .needsRestart, .otherLayout, .serviceDiffers, .noVote, .catchingUp, .networkUnfit,
+        .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart, .failedBefore,
+        .mayNotStart, .hookFailed, .unchecked, .interrupted, .successorsDrained, .drained, .noSpare,
+        .storeFilling, .sharedHost,
+        // Advice
+        .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape,
+        .unsignedWithoutKeys, .evenNumber, .singlePeer,
+    ]
+}

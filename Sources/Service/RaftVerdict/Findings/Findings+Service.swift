@@ -1,0 +1,127 @@
+internal import RaftCommandLine
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// The findings about the service on the machine where it runs, or has just run.
+extension Finding.Code {
+    /// The leader has no service configured, although other peers do.
+    package static let leaderLacksCommand = Finding.Code(
+        "leaderLacksCommand", .outage
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) no command, so the service runs nowhere",
+            remedy: giveSameCommand)
+    }
+
+    /// A follower that may lead has no service configured, although other peers do.
+    ///
+    /// It holds up no rolling restart, because that is how a new command is rolled out.
+    package static let commandMissing = Finding.Code("commandMissing", .fault, holdsRollout: false)
+    {
+        Sentence(
+            "\($0.names) \($0.have) no command, and cannot run the service", remedy: giveSameCommand
+        )
+    }
+
+    /// The service is failing on the leader.
+    package static let serviceFails = Finding.Code(
+        "serviceFails", .outage, label: .failure("failing")
+    ) {
+        $0.unitFailureSentence
+            ?? Sentence("the service on \($0.names) \($0.detail)", remedy: $0.seeLog)
+    }
+
+    /// The leader's standby, a service that is started ahead of time, is not ready to work yet.
+    package static let leaderWarming = Finding.Code(
+        "leaderWarming", .outage
+    ) {
+        Sentence(
+            "the service does not work yet, because its standby on \($0.names) is warming",
+            remedy: "wait")
+    }
+
+    /// The service is not running on the leader, although it has not failed there.
+    package static let serviceNotRunning = Finding.Code(
+        "serviceNotRunning", .outage,
+        causes: [
+            .onSamePeers(
+                .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming)
+        ]
+    ) {
+        Sentence(
+            "the service \($0.detail) on \($0.names) at present",
+            remedy: "if that lasts, \($0.seeLog)")
+    }
+
+    /// The service runs on the leader, but has not passed its health check yet.
+    package static let unchecked = Finding.Code(
+        "unchecked", .warning, holdsRollout: true, causes: [.onSamePeers(.paused)]
+    ) { _ in
+        Sentence("the service has not passed its health check yet", remedy: "wait")
+    }
+
+    /// The service cannot be stopped on a former leader, so it may be running twice.
+    package static let stillStopping = Finding.Code(
+        "stillStopping", .outage, label: .failure("stopping")
+    ) {
+        Sentence(
+            "the service on \($0.names) has outlived its lease, and may run twice",
+            remedy: "if that lasts, \($0.seeLog)")
+    }
+
+    /// The operator has paused a peer with `raftctl pause`.
+    package static let paused = Finding.Code(
+        "paused", .warning, holdsRollout: true, label: .condition("paused"),
+        detection: .peers { $0.isPaused }
+    ) {
+        Sentence(
+            "\($0.names) \($0.are) paused"
+                + ($0.finding.severity == .outage ? ", and the service does not run" : ""),
+            remedy: "when the work is done, run \(.raftctl("resume", on: .mentioned)) there")
+    }
+
+    /// The service's `--cleanup` command has failed on a peer, and is being retried.
+    package static let cleanupFailed = Finding.Code(
+        "cleanupFailed", .fault, label: .failure("cleanup failed"),
+        detection: .peers(groupedBy: { $0.command?.cleanupFailure })
+    ) {
+        Sentence("the cleanup on \($0.names) \($0.detail), and is being retried", remedy: $0.seeLog)
+    }
+
+    /// A peer's `--on-change` hook has failed, and has not succeeded since.
+    package static let hookFailed = Finding.Code(
+        "hookFailed", .warning, detection: .peers { $0.hasFailedHook }
+    ) {
+        Sentence(
+            "the command of --on-change has failed on \($0.names)",
+            remedy: "\($0.seeLog); after a fix, \(.raftctl("transfer")) runs it again")
+    }
+
+    /// The service can start processes as another user, so `raftd` might not be permitted to kill them.
+    ///
+    /// This is only advice, because the service may never use that right.
+    package static let mayEscape = Finding.Code(
+        "mayEscape", .advice, detection: .peers { $0.command?.mayEscape == true }
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease",
+            remedy: "add CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet=")
+    }
+
+    private static let giveSameCommand: Remedy = "give raftd the same command there, or priority 0"
+}
+
+extension Wording {
+    /// The message for a systemd unit that has ended, or `nil` if the service has another problem.
+    ///
+    /// The unit's own journal explains such a failure better than that of `raftd`.
+    fileprivate var unitFailureSentence: Sentence? {
+        guard let command = peers.first.flatMap(view.report(of:))?.command,
+            let failure = command.unitFailureInWords
+        else { return nil }
+        return Sentence(
+            "\(command.unit?.printable ?? "the service") on \(names) \(failure.description)",
+            remedy: "to see why, run \(.journal(of: failure.unit)) there")
+    }
+}

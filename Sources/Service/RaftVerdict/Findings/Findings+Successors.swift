@@ -1,0 +1,115 @@
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// The findings about followers that could not take over the service.
+extension Finding.Code {
+    /// None of the electable followers is able to start the service.
+    package static let noSuccessor = Finding.Code(
+        "noSuccessor", .fault, causes: [.onSamePeers(.checkFails, .stillStopping)]
+    ) {
+        $0.detail.isEmpty
+            ? Sentence(
+                "no other peer can start the service, because it fails on \($0.names)",
+                remedy: $0.fixAndRehearse)
+            : Sentence(
+                "no other peer can start the service (\($0.detail))", remedy: $0.fixAndTransfer)
+    }
+
+    /// A follower reports that it cannot start the service.
+    package static let cannotStart = Finding.Code(
+        "cannotStart", .warning, causes: [.onSamePeers(.noSuccessor, .standbysFail)],
+        label: .failure("cannot start")
+    ) {
+        Sentence("\($0.names) cannot start the service (\($0.detail))", remedy: $0.fixAndTransfer)
+    }
+
+    /// The service failed on a follower when it last ran there.
+    package static let failedBefore = Finding.Code(
+        "failedBefore", .warning, causes: [.onSamePeers(.noSuccessor)], label: .failure("failed")
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) not run the service since it failed there",
+            remedy: $0.fixAndRehearse)
+    }
+
+    /// A follower lacks something that a unit needs, but the start might still provide it.
+    package static let mayNotStart = Finding.Code(
+        "mayNotStart", .warning
+    ) {
+        Sentence(
+            "\($0.names) may be unable to start the service (\($0.detail))",
+            remedy:
+                "fix that there, or show that the service works anyway with \(.raftctl("rehearse"))"
+        )
+    }
+
+    /// The health check fails on a follower.
+    package static let checkFails = Finding.Code(
+        "checkFails", .warning, label: .failure("failing")
+    ) {
+        Sentence("the health check fails on \($0.names)", remedy: $0.seeLog)
+    }
+
+    /// The service fails on the leader, and a follower that might work has poor links.
+    package static let passedOverForLinks = Finding.Code(
+        "passedOverForLinks", .warning
+    ) {
+        Sentence(
+            "the service does not move to \($0.names), whose links are too slow or lossy for a lease",
+            remedy: "repair the network there, or try it anyway with \($0.transfer)")
+    }
+
+    /// The service fails on the leader, and `--on-exit restart` keeps it there.
+    package static let passedOverForRestart = Finding.Code(
+        "passedOverForRestart", .warning
+    ) {
+        Sentence(
+            "the service does not move to \($0.names), because --on-exit restart keeps it where it fails",
+            remedy: "move it with \($0.transfer), or change to --on-exit resign")
+    }
+
+    /// No follower is ready to take over, because the followers' standby services keep failing.
+    package static let standbysFail = Finding.Code(
+        "standbysFail", .fault
+    ) {
+        Sentence(
+            "no standby is ready to take over, because it keeps failing on \($0.names)",
+            remedy: $0.seeLog)
+    }
+
+    /// No follower is ready to take over, because the followers' standby services are still
+    /// warming up.
+    package static let standbysWarming = Finding.Code(
+        "standbysWarming", .fault
+    ) { _ in Sentence("no standby is ready to take over", remedy: "wait") }
+
+    /// Only some of the peers run with `--standby`.
+    package static let mixedStandbys = Finding.Code(
+        "mixedStandbys", .advice
+    ) {
+        Sentence(
+            "only some peers run with --standby",
+            remedy: "add it on \($0.names), or the service starts cold there")
+    }
+}
+
+extension Wording {
+    /// The command that moves the service to the finding's first peer.
+    ///
+    /// Without `--to`, a transfer would choose a machine on which the service has not failed.
+    fileprivate var transfer: AdvisedCommand {
+        .raftctl("transfer", "--to", peers.first.map(view.machines.argument) ?? "MACHINE")
+    }
+
+    fileprivate var fixAndRehearse: Remedy {
+        let rehearse = AdvisedCommand.raftctl(["rehearse"] + peers.map(view.machines.argument))
+        return "fix the error in the journal there, and then test the fix with \(rehearse)"
+    }
+
+    /// The advice for a machine that is known to be unable to start the service, which a rehearsal
+    /// would skip.
+    fileprivate var fixAndTransfer: Remedy {
+        "fix that there; if this finding stays, test the fix with \(transfer)"
+    }
+}

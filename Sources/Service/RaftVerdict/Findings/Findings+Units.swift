@@ -1,0 +1,60 @@
+internal import RaftClient
+internal import RaftWire
+
+// The findings about the service's systemd units and their gates.
+extension Finding.Code {
+    /// A systemd unit lacks a working gate, the drop-in that keeps the unit from starting
+    /// without the leader lease.
+    package static let gateLost = Finding.Code(
+        "gateLost", .outage, detection: .peers { $0.command?.lacksGate == true }
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) lost the gate of a unit, or the gate does not work, so the unit may run twice",
+            remedy: "write the gate's drop-in again with \($0.invitations)")
+    }
+
+    /// The service can start without the leader lease, because its systemd unit is only a
+    /// wrapper.
+    ///
+    /// The unit that does the real work lacks the drop-in that checks the lease.
+    package static let ungatedUnit = Finding.Code(
+        "ungatedUnit", .fault, holdsRollout: false,
+        detection: .peers(groupedBy: { $0.command?.ungatedUnit })
+    ) {
+        Sentence(
+            "the unit on \($0.names) only pulls in \($0.detail), which has no gate and may run twice",
+            remedy:
+                "name that unit instead, with \(.setup("update", $0.view.cluster, "--unit", "UNIT"))"
+        )
+    }
+
+    /// A unit's gate, the systemd drop-in that checks the leader lease, should be rewritten.
+    package static let gateOutdated = Finding.Code(
+        "gateOutdated", .warning, detection: .peers { $0.command?.hasOutdatedGate == true }
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) an outdated gate, which may give the service's account root or keep the unit from starting",
+            remedy: "run \(.setup("update", $0.view.cluster)) there; it restarts nothing")
+    }
+
+    /// Another user could gain root by changing a path that a unit's gate depends on.
+    ///
+    /// The gate is the systemd drop-in that checks the leader lease, and here it runs as root.
+    package static let gateExposesRoot = Finding.Code(
+        "gateExposesRoot", .warning,
+        detection: .peers(groupedBy: { $0.command?.pathThatExposesRoot })
+    ) {
+        Sentence(
+            "the gate on \($0.names) has to run as root, so a user who can change \($0.detail) can become root",
+            remedy: "let only root change that path and its directories")
+    }
+
+    /// A unit has work outside its control group that nothing would end after a kill.
+    package static let unstoppableWork = Finding.Code(
+        "unstoppableWork", .warning, detection: .peers { $0.command?.hasUnstoppableWork == true }
+    ) {
+        Sentence(
+            "the unit on \($0.names) starts work outside its control group, which would survive a crash of raftd",
+            remedy: "run \(.raftdCheck) there to see what to change")
+    }
+}

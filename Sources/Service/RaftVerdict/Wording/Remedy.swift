@@ -1,0 +1,60 @@
+/// The next step for the operator, as words with commands in between.
+///
+/// It is written as a string literal, in which an ``AdvisedCommand`` stays a value:
+///
+/// ```swift
+/// let remedy: Remedy = "when the work is done, run \(.raftctl("undrain", "db2"))"
+/// ```
+package struct Remedy: Hashable, Sendable {
+    package enum Part: Hashable, Sendable {
+        case words(String)
+        case command(AdvisedCommand)
+        /// The name of a command of `raftctl` that the words talk about, without asking to run it.
+        case mention(String)
+    }
+
+    package let parts: [Part]
+
+    package var text: String {
+        parts.map { part in
+            switch part {
+            case .words(let words): words
+            case .command(let command): command.text
+            case .mention(let name): "raftctl \(name)"
+            }
+        }.joined()
+    }
+}
+
+extension Remedy: ExpressibleByStringInterpolation {
+    package struct StringInterpolation: StringInterpolationProtocol {
+        fileprivate var parts: [Part] = []
+
+        package init(literalCapacity: Int, interpolationCount: Int) {}
+
+        package mutating func appendLiteral(_ words: String) { parts.append(.words(words)) }
+        package mutating func appendInterpolation(_ words: String) { appendLiteral(words) }
+        package mutating func appendInterpolation(_ remedy: Remedy) { parts += remedy.parts }
+        package mutating func appendInterpolation(mention name: String) {
+            parts.append(.mention(name))
+        }
+
+        package mutating func appendInterpolation(_ command: AdvisedCommand) {
+            parts.append(.command(command))
+        }
+
+        package mutating func appendInterpolation(_ commands: [AdvisedCommand]) {
+            appendInterpolation(commands.map { Remedy(parts: [.command($0)]) }.joinedAsCommands)
+        }
+    }
+
+    package init(stringLiteral words: String) { parts = [.words(words)] }
+    package init(stringInterpolation: StringInterpolation) { parts = stringInterpolation.parts }
+}
+
+extension [Remedy] {
+    /// One command line, in which each command runs only if the one before it has succeeded.
+    var joinedAsCommands: Remedy {
+        Remedy(parts: [Remedy.Part](map(\.parts).joined(separator: [.words(" && ")])))
+    }
+}

@@ -1,0 +1,85 @@
+internal import RaftCommandLine
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+
+/// The message for a finding, which consists of what is wrong and one next step for the operator.
+package struct Sentence: Sendable {
+    package let cause: String
+    package let remedy: Remedy
+
+    init(_ cause: String, remedy: Remedy) {
+        self.cause = cause
+        self.remedy = remedy
+    }
+
+    /// Creates the message for a problem with the cluster file, as `raftd --check` prints it too.
+    init(includingRemedy text: String) { self.init(text, remedy: "") }
+}
+
+extension Verdict {
+    package func sentence(for finding: Finding) -> Sentence {
+        finding.code.sentence(Wording(finding: finding, verdict: self))
+    }
+
+    /// Returns the next step for a finding in words, which is empty if the cause includes it.
+    package func remedyText(for finding: Finding) -> String { sentence(for: finding).remedy.text }
+
+    /// Returns the message for a finding as a single line, with the cause followed by the remedy.
+    package func text(of finding: Finding) -> String {
+        let cause = sentence(for: finding).cause
+        let remedy = remedyText(for: finding)
+        return remedy.isEmpty ? cause : "\(cause): \(remedy)"
+    }
+}
+
+/// The words and phrases from which the declaration of a finding builds its sentence.
+struct Wording {
+    let finding: Finding
+    let verdict: Verdict
+
+    static let noBootstrap = "\"bootstrap\": false"
+
+    var view: ClusterView { verdict.view }
+    var peers: [NodeID] { finding.peers }
+    var detail: String { finding.detail.printable }
+    var fileName: String { view.fileName.printable }
+
+    /// The finding's machines, such as `db1 and db3`.
+    var names: String { view.machines.namesJoinedByAnd(peers) }
+
+    var isOnePeer: Bool { peers.count == 1 }
+    var are: String { isOnePeer ? "is" : "are" }
+    var have: String { isOnePeer ? "has" : "have" }
+
+    /// The ending of a verb whose subject is `names`.
+    var s: String { isOnePeer ? "s" : "" }
+
+    /// Whether all peers have loopback addresses, so that the network cannot be at fault.
+    var isLoopback: Bool { view.machines.areLoopback(view.peers.map(\.id)) }
+
+    var seeLog: Remedy {
+        guard let script = view.script else { return "see the journal there" }
+        return "see \(.script(script, "logs"))"
+    }
+
+    /// The commands that give this machine's files to the finding's machines.
+    var invitations: Remedy {
+        peers.map { id -> Remedy in
+            let host = view.address(of: id)?.host ?? "MACHINE"
+            return "\(.setup("invite", view.cluster)) | \(.setup("join", on: .remote(host)))"
+        }.joinedAsCommands
+    }
+
+    /// Replaces the default name `cluster.json` in a piece of advice with the actual name of the
+    /// client's cluster file.
+    ///
+    /// The advice uses the default name because the peers write the same text to their logs.
+    func substitutingFileName(in advice: String) -> Remedy {
+        let usual = ClusterConfiguration.localPath
+        let words = advice.split(separator: " " as Character).map { word in
+            word.hasPrefix(usual) ? fileName + word.dropFirst(usual.count) : String(word)
+        }
+        return "\(words.joined(separator: " "))"
+    }
+}
