@@ -156,6 +156,11 @@ let package = Package(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",
             "RaftPage", "RaftSimulation"),
 
+        // The views that the tests of the client, the verdict and `raftctl` share.
+        .testTarget(
+            name: "ExampleViews",
+            dependencies: ["Raft", "RaftClient", "RaftConfiguration", "RaftVerdict", "RaftWire"],
+            path: "Tests/Service/ExampleViews", swiftSettings: strict),
         tests(of: "Raft", "Raft"),
         tests(of: "Support/RaftJSON", "RaftJSON"),
         tests(of: "Support/RaftCommandLine", "RaftCommandLine"),
@@ -169,7 +174,8 @@ let package = Package(
         tests(of: "Peer/RaftMembers", "Raft", "RaftAddress", "RaftMembers"),
         tests(of: "Peer/RaftWire", "Raft", "RaftWire"),
         tests(
-            of: "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
+            of: "Peer/RaftClient", "ExampleViews", "Raft", "RaftAuthentication", "RaftClient",
+            "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
         tests(of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
         tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
@@ -195,6 +201,9 @@ let package = Package(
             of: "Service/RaftStoreClient", "Raft", "RaftClient", "RaftStore", "RaftStoreClient",
             "RaftWire"),
         tests(
+            of: "Service/RaftVerdict", "ExampleViews", "Raft", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration", "RaftVerdict", "RaftWire"),
+        tests(
             of: "Proof/Members", "Raft", "RaftGuard", "RaftServer", "RaftService", "RaftSimulation",
             "RaftWire"),
         tests(of: "Proof/RaftExploration", "Raft", "RaftExploration"),
@@ -208,7 +217,7 @@ let package = Package(
             "RaftWire"),
         tests(of: "Programs/RaftPage", "RaftPOSIX", "RaftPage"),
         tests(
-            of: "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient",
+            of: "Programs/RaftControl", "ExampleViews", "Raft", "RaftAuthentication", "RaftClient",
             "RaftCommandLine",
             "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX",
             "RaftResources", "RaftStorage", "RaftStore", "RaftVerdict",
@@ -244,7 +253,7 @@ func isSet(_ variable: String) -> Bool {
 @MainActor func requireTarget(_ name: String) {
     if package.targets.contains(where: { [name, "\(name)Tests"].contains($0.name) }) { return }
     let names = package.targets.map {
-        $0.isTest ? String($0.name.dropLast("Tests".count)) : $0.name
+        $0.name.hasSuffix("Tests") ? String($0.name.dropLast("Tests".count)) : $0.name
     }
     print("RAFT_ONLY names \"\(name)\", which is not in this package. The valid names are:")
     print(Set(names).sorted().joined(separator: ", "))

@@ -192,8 +192,8 @@ sanitized=(--sanitize=thread --scratch-path .build-tsan "${quick[@]}")
 threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
 
 # These suites only compute texts and verdicts on one thread, which takes minutes with the sanitizer and shows no race.
-without_threads='[.]([A-Za-z]*(Advice|Verdict|View)|BackupReader|Finding|HeadlineBuilder|Import|Invitation|JoinProgress'
-without_threads+='|LeaderGap|LeaderTimeline|Outage|Precedence|QueryScheduler|ServiceMove|State|StateWording|Watch)Tests/'
+without_threads='[.]([A-Za-z]*(Verdict|View)|BackupReader|HeadlineBuilder|Import|Invitation|JoinProgress'
+without_threads+='|LeaderGap|LeaderTimeline|Outage|QueryScheduler|State|StateWording|VerdictDisplay|Watch)Tests/'
 
 sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
 

@@ -4,6 +4,7 @@ import RaftCommandLine
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 @testable import RaftVerdict
 

@@ -1,6 +1,7 @@
 import RaftStore
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("Parsing the input file of raftctl import")

@@ -3,6 +3,7 @@ import Raft
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 @testable import RaftVerdict
 

@@ -2,6 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("How raftctl serve responds to HTTP requests")

@@ -7,6 +7,7 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// Runs the loop of `raftctl serve` against fake peers, with simulated HTTP connections.

@@ -6,6 +6,7 @@ import RaftClient
 import RaftConfiguration
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("Parsing the command line of raftctl")

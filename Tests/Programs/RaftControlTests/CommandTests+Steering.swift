@@ -4,6 +4,7 @@ import Raft
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 // Tests of the commands that change the state of a peer.

@@ -7,6 +7,7 @@ import RaftStorage
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// The machine `db1` with a fake systemd, on which tests run the commands that set up a cluster.

@@ -8,6 +8,7 @@ import RaftWire
 import Synchronization
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// Three fake peers on real loopback sockets, against which tests run `raftctl` commands.
@@ -259,7 +260,7 @@ extension FakePeers.State {
     }
 
     private func report(of peer: UInt64, includesLeaseDuration: Bool) -> StateReport {
-        var report = RaftControlTests.report(
+        var report = ExampleViews.report(
             NodeID(peer), leader == peer ? .leader : .follower, term,
             leader: leader.map { NodeID($0) })
         report.isDrained = drained.contains(peer)

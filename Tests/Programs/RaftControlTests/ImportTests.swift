@@ -2,6 +2,7 @@ import Raft
 import RaftStore
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// An in-memory store that can simulate a concurrent client, and a cluster that stops accepting

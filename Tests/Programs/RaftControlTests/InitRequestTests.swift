@@ -5,6 +5,7 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("How raftctl init interprets its arguments and the replies of the other machines")

@@ -4,6 +4,7 @@ import RaftWire
 import RaftClient
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("Invitations, and what the setup commands conclude from a machine's installed state")

@@ -2,6 +2,7 @@ import Raft
 import RaftConfiguration
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
 @testable import RaftVerdict

@@ -1,6 +1,7 @@
 import Raft
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 @testable import RaftVerdict
 

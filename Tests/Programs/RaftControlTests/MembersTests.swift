@@ -3,6 +3,7 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
 
@@ -411,5 +412,18 @@ struct MembersTests {
                 peers.transcript("recover --gone 3"),
                 is: "the members are peers 1 and 2; peer 2 leads term 4")
         }
+    }
+
+    @Test("recover recognizes the hosts and the result of an earlier recovery")
+    func repeatedRecovery() {
+        let members = (1...2).map { (id: UInt64) in
+            MembershipRecord.Member(NodeID(id), disk: id, address: "db\(id):7001", priority: 1)
+        }
+        var record = MembershipRecord(clusterID: 7, version: .init(Term(1), 2), members: members)
+        #expect(!record.showsRecovery(of: [NodeID(1)], without: [NodeID(2)]))
+        record.members[1].status = .lost
+        #expect(record.showsRecovery(of: [NodeID(1)], without: [NodeID(2)]))
+        #expect(!record.showsRecovery(of: [NodeID(1)], without: []))
+        #expect(["db1", "DB2", "db9"].map(record.formerMember) == [nil, NodeID(2), nil])
     }
 }

@@ -9,6 +9,7 @@ import RaftVerdict
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("Several clusters on the same machines")

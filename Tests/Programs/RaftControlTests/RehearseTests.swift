@@ -3,6 +3,7 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("raftctl rehearse runs the service on each machine, and brings it back")

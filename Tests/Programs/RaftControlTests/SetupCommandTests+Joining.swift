@@ -3,6 +3,7 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 // The commands with which a machine joins or leaves a cluster.

@@ -3,6 +3,7 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 // The command that changes the service of a running cluster.

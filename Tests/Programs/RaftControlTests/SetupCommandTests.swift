@@ -3,6 +3,7 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// In these tests, `$` marks a call of `systemctl`, and `+`, `~` and `-` mark a file that a command

@@ -5,6 +5,7 @@ import RaftPOSIX
 import RaftResources
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("The steps that raftctl init, join, update and leave plan")

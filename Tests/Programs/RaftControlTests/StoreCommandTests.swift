@@ -7,6 +7,7 @@ import RaftStore
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("raftctl reads and changes the store")

@@ -6,6 +6,7 @@ import RaftStore
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 @testable import RaftVerdict
 

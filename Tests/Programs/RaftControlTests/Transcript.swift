@@ -4,20 +4,6 @@ import Testing
 
 @testable import RaftControl
 
-/// Verifies that a text is exactly `expected`.
-///
-/// A call compiles much faster than an `#expect`, so a test can afford one for each of its cases.
-func verify(_ text: String?, is expected: String, at location: SourceLocation = #_sourceLocation) {
-    guard text ?? "nil" != expected else { return }
-    Issue.record("expected:\n\(expected)\nfound:\n\(text ?? "nil")", sourceLocation: location)
-}
-
-/// Verifies that some lines are exactly the lines of `expected`.
-func verify(_ lines: [String], are expected: String, at location: SourceLocation = #_sourceLocation)
-{
-    verify(lines.joined(separator: "\n"), is: expected, at: location)
-}
-
 /// Runs `raftctl`, and returns its notices, its output, and its exit status if that is not 0.
 func transcript(of words: [String]) -> String {
     let output = CapturedOutput()

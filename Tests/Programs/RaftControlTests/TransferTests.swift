@@ -1,10 +1,11 @@
-import RaftCommandLine
 import Raft
 import RaftClient
 import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
+@testable import RaftCommandLine
 @testable import RaftControl
 
 @Suite("How raftctl transfer waits for the new leader and reports the result")
@@ -120,5 +121,10 @@ struct TransferTests {
                 == "not from there; run this on 10.0.1.12, its machine")
         #expect(words("it leads already") == "it leads already")
         #expect(words(nil) == "it gives no reason")
+    }
+
+    @Test("the help of transfer names the command that tests the service on a machine")
+    func transferHelp() {
+        #expect(Command.transfer.syntax.explanation.contains("use raftctl rehearse MACHINE"))
     }
 }

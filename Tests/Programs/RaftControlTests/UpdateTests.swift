@@ -4,6 +4,7 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
 

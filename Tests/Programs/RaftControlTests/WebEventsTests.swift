@@ -4,6 +4,7 @@ import RaftClient
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("The event stream of raftctl serve")

@@ -3,6 +3,7 @@ import Raft
 import RaftConfiguration
 import RaftWire
 
+@testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
 

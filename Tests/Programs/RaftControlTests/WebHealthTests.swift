@@ -3,6 +3,7 @@ import RaftClient
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 @Suite("Health checks of raftctl serve")

@@ -7,6 +7,7 @@ import RaftWire
 import Synchronization
 import Testing
 
+@testable import ExampleViews
 @testable import RaftControl
 
 /// Runs the web server of `raftctl serve` on its own thread against fake peers, and sends it

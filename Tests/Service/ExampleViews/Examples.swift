@@ -1,5 +1,6 @@
 import Raft
 import RaftConfiguration
+import RaftVerdict
 import RaftWire
 
 @testable import RaftClient
@@ -87,4 +88,34 @@ extension StateReport {
         report.holdsLease = true
         return report
     }
+}
+
+/// Returns a view of a healthy cluster of `count` members whose service runs on peer 1, after
+/// `change` has modified their reports.
+func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { _ in }) throws
+    -> ClusterView
+{
+    let file = try cluster(of: count)
+    var reports = try view([.leads(4)] + Array(repeating: .follows(1, 4), count: count - 1)).reports
+    for index in reports.indices {
+        reports[index].configuration = file.digest
+        reports[index].configuration?.membershipHeader = MembershipHeader(
+            disk: 9, clusterID: 7, version: .init(Term(4), 1))
+        reports[index].members = file.peers.map(\.id)
+        reports[index].version = "0.3.0"
+        reports[index].command = CommandReport(
+            state: index == 0 ? .running : .idle, timeInState: .zero)
+        reports[index].mayVote = true
+        reports[index].holdsLease = index == 0
+    }
+    change(&reports)
+    let peers = zip(file.peers, reports).map { PeerView(peer: $0, status: .answered($1)) }
+    return ClusterView(cluster: "demo", peers: peers, configuration: file.digest)
+}
+
+extension ClusterView {
+    var codes: [Finding.Code] { verdict.findings.map(\.code) }
+
+    /// The messages of the verdict's findings.
+    var texts: [String] { verdict.findings.map(verdict.text) }
 }

@@ -4,8 +4,8 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftCommandLine
-@testable import RaftControl
 @testable import RaftVerdict
 
 @Suite("Advice acts on the right machine, wherever it is run")
@@ -119,19 +119,6 @@ struct AdviceTests {
         #expect(!record.hasRemoved(NodeID(3), disk: 9, at: "db3:7001"))
     }
 
-    @Test("recover recognizes the hosts and the result of an earlier recovery")
-    func repeatedRecovery() {
-        let members = (1...2).map { (id: UInt64) in
-            MembershipRecord.Member(NodeID(id), disk: id, address: "db\(id):7001", priority: 1)
-        }
-        var record = MembershipRecord(clusterID: 7, version: .init(Term(1), 2), members: members)
-        #expect(!record.showsRecovery(of: [NodeID(1)], without: [NodeID(2)]))
-        record.members[1].status = .lost
-        #expect(record.showsRecovery(of: [NodeID(1)], without: [NodeID(2)]))
-        #expect(!record.showsRecovery(of: [NodeID(1)], without: []))
-        #expect(["db1", "DB2", "db9"].map(record.formerMember) == [nil, NodeID(2), nil])
-    }
-
     @Test("wait --ready does not call a cluster ready whose service has failed on every follower")
     func readiness() throws {
         let verdict = try servingView { for index in 1...2 { $0[index].command = failed } }.verdict
@@ -208,10 +195,5 @@ struct AdviceTests {
             try remedy(.noVote, installedView(of: 3, reports))
                 == "wait; but if a new machine has taken that name, run raftctl leave demo on the old one"
         )
-    }
-
-    @Test("the help of transfer names the command that tests the service on a machine")
-    func transferHelp() {
-        #expect(Command.transfer.syntax.explanation.contains("use raftctl rehearse MACHINE"))
     }
 }

@@ -3,7 +3,7 @@ import RaftClient
 import RaftWire
 import Testing
 
-@testable import RaftControl
+@testable import ExampleViews
 @testable import RaftVerdict
 
 /// A cluster in simulated time whose service works on peer 1, together with a move.

@@ -3,8 +3,8 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
-@testable import RaftControl
 @testable import RaftVerdict
 
 @Suite("The advice when a firewall may hide peers from raftctl")
@@ -29,7 +29,7 @@ struct FirewallAdviceTests {
     func firewall(hidden: [UInt64], reason: UnreachableReason) throws {
         #expect(try view(hiding: hidden, reason).verdict.description.contains("firewall"))
         let local = try view(hiding: hidden, reason) { _ in "127.0.0.1" }
-        #expect(!(local.texts.joined() + local.json).contains("firewall"))
+        #expect(!local.texts.joined().contains("firewall"))
     }
 
     @Test("the firewall is not blamed for a peer that replies without a signature")
@@ -67,14 +67,5 @@ struct FirewallAdviceTests {
     @Test("a follower that hears its leader does not claim that the service is down")
     func summary() throws {
         #expect(try view(hiding: [1, 3]).verdict.summary.hasPrefix("demo may be down; "))
-    }
-
-    @Test("the live page does not call the service down while its leader holds the lease")
-    func headline() throws {
-        let view = try view(hiding: [2, 3])
-        var builder = HeadlineBuilder(view.machines)
-        #expect(
-            builder.headline(for: view, at: instant(1_000)).text
-                == "db1 leads, but no majority of demo answers this machine")
     }
 }

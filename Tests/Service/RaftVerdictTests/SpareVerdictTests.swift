@@ -4,6 +4,8 @@ import RaftVerdict
 import RaftWire
 import Testing
 
+@testable import ExampleViews
+
 @Suite("The health verdict for a spare that only looks ready")
 struct SpareVerdictTests {
     private func causes(_ view: ClusterView) -> [String] {

@@ -3,8 +3,8 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
-@testable import RaftControl
 @testable import RaftVerdict
 
 @Suite("The verdict of raftctl state")
@@ -108,8 +108,7 @@ struct VerdictTests {
             view.verdict.description
                 == "peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer; "
                 + "peer 3 may not vote yet: wait")
-        #expect(view.verdict.colour == .doubtful)
-        #expect(view.tableLines(TextPainter(isOn: false))[3].contains("follower, no vote yet"))
+        #expect(view.verdict.severity == .fault)
     }
 
     @Test("if a peer may not vote yet, the health verdict says which other peers it is waiting for")
@@ -169,7 +168,7 @@ struct VerdictTests {
                 peers: zip(try cluster(of: 3).peers, statuses).map {
                     PeerView(peer: $0, status: $1)
                 })
-            #expect(view.verdict.colour == .bad)
+            #expect(view.verdict.severity == .outage)
             let isAboutPeers = !words.hasSuffix("knows a leader")
             guard leader == nil || isAboutPeers else { continue }
             #expect(

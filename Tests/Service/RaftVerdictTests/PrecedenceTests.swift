@@ -3,8 +3,8 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
-@testable import RaftControl
 @testable import RaftVerdict
 
 @Suite("The health verdict reports each root cause as one finding with one remedy")
@@ -87,7 +87,6 @@ struct PrecedenceTests {
             reports[3].foreignPeer = ForeignPeer(.elder, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.codes == [.awaitsReload])
-        #expect(view.verdict.statusCell(of: view.peers[3]).text == "no member")
     }
 
     @Test(
@@ -126,19 +125,6 @@ struct PrecedenceTests {
     }
 
     @Test(
-        "if the only possible successor is drained, the metrics contain the warning successorsDrained"
-    )
-    func drained() throws {
-        let view = try servingView {
-            $0[1].isDrained = true
-            $0[2].priority = 0
-        }
-        let line = #"raft_finding{cluster="demo",code="successorsDrained",severity="warning"} 1"#
-        #expect(view.codes == [.successorsDrained])
-        #expect(try cluster(of: 3).metricsText(of: [], at: [], fullView: view).contains(line))
-    }
-
-    @Test(
         "the health verdict warns if a majority of the peers share one host, unless they use a loopback address"
     )
     func sharedHost() throws {
@@ -161,21 +147,5 @@ struct PrecedenceTests {
         }
         #expect(view.codes == [.replyShortened])
         #expect(!view.verdict.isReady)
-    }
-
-    @Test(
-        "a service that was stopped for failing its health check is shown as failed, not as idle"
-    )
-    func failedCheck() throws {
-        var command = CommandReport(state: .backingOff, timeInState: .zero, lastStatus: 0)
-        command.failedCheck = true
-        command.failures = 3
-        let view = try servingView { $0[1].command = command }
-        #expect(
-            view.peers.map { view.verdict.statusCell(of: $0).text } == [
-                "running", "failed", "idle",
-            ])
-        command.state = .running
-        #expect(command.problemDescription == "keeps failing its check, 3 times in a row")
     }
 }

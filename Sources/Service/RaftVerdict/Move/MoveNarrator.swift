@@ -1,15 +1,16 @@
 internal import Raft
-internal import RaftClient
-internal import RaftVerdict
+package import RaftClient
 internal import RaftWire
 
 /// Puts the steps of a `ServiceMove` into words.
-struct MoveNarrator {
+package struct MoveNarrator {
     private var lastStep: String?
     private var reportedFailures = 0
 
+    package init() {}
+
     /// Returns a line for everything that has happened since the previous call.
-    mutating func newLines(about move: ServiceMove, _ view: ClusterView) -> [String] {
+    package mutating func newLines(about move: ServiceMove, _ view: ClusterView) -> [String] {
         var lines = move.failedRuns.dropFirst(reportedFailures).map { $0.sentence(in: view) }
         reportedFailures += lines.count
         if let step = Self.describeStep(of: move, view), step != lastStep {
@@ -43,7 +44,7 @@ struct MoveNarrator {
 
 extension FailedRun {
     /// Returns a sentence such as "the service on db2 failed its check".
-    func sentence(in view: ClusterView) -> String {
+    package func sentence(in view: ClusterView) -> String {
         let name = view.machines.namesJoinedByAnd([peer])
         guard let report else { return "the service on \(name) failed" }
         let problem: String? =

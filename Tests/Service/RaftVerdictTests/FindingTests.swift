@@ -3,39 +3,9 @@ import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import ExampleViews
 @testable import RaftClient
-@testable import RaftControl
 @testable import RaftVerdict
-
-/// Returns a view of a healthy cluster of `count` members whose service runs on peer 1, after
-/// `change` has modified their reports.
-func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { _ in }) throws
-    -> ClusterView
-{
-    let file = try cluster(of: count)
-    var reports = try view([.leads(4)] + Array(repeating: .follows(1, 4), count: count - 1)).reports
-    for index in reports.indices {
-        reports[index].configuration = file.digest
-        reports[index].configuration?.membershipHeader = MembershipHeader(
-            disk: 9, clusterID: 7, version: .init(Term(4), 1))
-        reports[index].members = file.peers.map(\.id)
-        reports[index].version = "0.3.0"
-        reports[index].command = CommandReport(
-            state: index == 0 ? .running : .idle, timeInState: .zero)
-        reports[index].mayVote = true
-        reports[index].holdsLease = index == 0
-    }
-    change(&reports)
-    let peers = zip(file.peers, reports).map { PeerView(peer: $0, status: .answered($1)) }
-    return ClusterView(cluster: "demo", peers: peers, configuration: file.digest)
-}
-
-extension ClusterView {
-    var codes: [Finding.Code] { verdict.findings.map(\.code) }
-
-    /// The messages of the verdict's findings.
-    var texts: [String] { verdict.findings.map(verdict.text) }
-}
 
 @Suite(
     "The health verdict says whether the service runs on exactly one machine and can move to another"
@@ -212,46 +182,6 @@ struct FindingTests {
         let both = try view(of: 5, unheard: [2, 3], replayed: [3]).verdict.findings
         #expect(both.map(\.code) == [.reverted, .pathCut])
         #expect(both.map { $0.peers.contains(NodeID(3)) } == [true, false])
-    }
-
-    @Test(
-        "the raft_peer_outage metric reports the outages that a single peer can detect from its own state"
-    )
-    func peerOutages() throws {
-        let file = try cluster(of: 3)
-        func outages(ofPeerAt index: Int, _ change: (inout StateReport) -> Void) throws -> [String]
-        {
-            var report = try servingView().reports[index]
-            change(&report)
-            let view = ClusterView(of: [report], in: file)
-            let text = file.metricsText(of: [], at: [], partialView: view)
-            let prefix = "raft_peer_outage{cluster=\"demo\",peer=\"\(report.id)\",code=\""
-            return text.split(separator: "\n").filter { $0.hasPrefix(prefix) }
-                .map { String($0.dropFirst(prefix.count).prefix(while: \.isLetter)) }
-        }
-        let cases: [(index: Int, codes: [String], change: (inout StateReport) -> Void)] = [
-            (0, [], { _ in }),
-            (0, [], { $0.command = nil }),
-            (0, [], { $0.isPaused = true }),
-            (1, [], { $0.command?.state = .backingOff }),
-            (0, ["serviceNotRunning"], { $0.command?.state = .starting }),
-            (0, ["serviceFails"], { $0.command?.failures = 3 }),
-            (0, ["unchecked"], { $0.command?.isUnchecked = true }),
-            (0, ["stateMachineBlocked"], { $0.stateMachineFault = .blocked }),
-            (1, ["gateLost"], { $0.command?.lacksGate = true }),
-            (
-                1, ["secondCluster"],
-                { $0.foreignPeer = ForeignPeer(.foreign, id: NodeID(3), at: "a:1") }
-            ),
-        ]
-        for (index, codes, change) in cases {
-            #expect(try outages(ofPeerAt: index, change) == codes)
-        }
-        let uncheckedInPause = try outages(ofPeerAt: 0) { report in
-            report.isPaused = true
-            report.command?.isUnchecked = true
-        }
-        #expect(uncheckedInPause == [])
     }
 
     @Test(

@@ -3,6 +3,8 @@ import RaftVerdict
 import RaftWire
 import Testing
 
+@testable import ExampleViews
+
 @Suite("The health verdict for paused peers and for services that are systemd units")
 struct UnitVerdictTests {
     @Test(

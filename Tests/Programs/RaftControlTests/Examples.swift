@@ -1,1 +1,0 @@
-../../Peer/RaftClientTests/Examples.swift
