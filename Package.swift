@@ -106,7 +106,7 @@ let package = Package(
             "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftHost", "RaftJSON",
             "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftStore",
-            "RaftStoreHTTP"),
+            "RaftStoreHTTP", "RaftWire"),
         module(
             "Service/RaftStoreClient", "Raft", "RaftClient", "RaftConfiguration", "RaftPOSIX",
             "RaftStore", "RaftWire"),

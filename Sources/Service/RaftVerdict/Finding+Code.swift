@@ -69,6 +69,10 @@ extension Finding {
             Self { isFound($0) ? "" : nil }
         }
 
+        static func peers(with warning: UnitWarning) -> Self {
+            peers { $0.command?.unitWarnings.contains(warning) == true }
+        }
+
         /// Gives one finding for each group of peers with the same detail.
         static func peers(groupedBy detail: @escaping @Sendable (StateReport) -> String?) -> Self {
             Self(detail: detail)

@@ -289,8 +289,7 @@ struct StateTests {
             command.reportedHealth = ServiceHealth()
             command.reportedHealth?.isProven = true
             command.failedCheck = true
-            command.hasUnstoppableWork = true
-            command.hasOutdatedGate = true
+            command.unitWarnings = [.unstoppableWork, .outdatedGate]
             command.hasStrayAddress = true
             reports[0].command = command
         }

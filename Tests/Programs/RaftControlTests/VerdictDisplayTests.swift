@@ -34,7 +34,7 @@ struct VerdictDisplayTests {
             (0, ["serviceFails"], { $0.command?.failures = 3 }),
             (0, ["unchecked"], { $0.command?.isUnchecked = true }),
             (0, ["stateMachineBlocked"], { $0.stateMachineFault = .blocked }),
-            (1, ["gateLost"], { $0.command?.lacksGate = true }),
+            (1, ["gateLost"], { $0.command?.unitWarnings = [.lacksGate] }),
             (
                 1, ["secondCluster"],
                 { $0.foreignPeer = ForeignPeer(.foreign, id: NodeID(3), at: "a:1") }

@@ -51,7 +51,7 @@ func faultyViews() throws -> [ClusterView] {
         { $0.command?.reason = "no" }, { $0.command?.failures = 3 },
         { $0.command?.cleanupFailure = "x" },
         { $0.command?.mayEscape = true }, { $0.command?.isUnchecked = true },
-        { $0.command?.lacksGate = true }, { $0.command?.addresses = "10.0.0.9" },
+        { $0.command?.unitWarnings = [.lacksGate] }, { $0.command?.addresses = "10.0.0.9" },
         { $0.command?.isUnfit = true },
         {
             $0.command = CommandReport(

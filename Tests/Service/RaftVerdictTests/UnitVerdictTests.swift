@@ -64,7 +64,7 @@ struct UnitVerdictTests {
     )
     func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
         let verdict = try servingView {
-            $0[1].command?.hasOutdatedGate = true
+            $0[1].command?.unitWarnings = [.outdatedGate]
             $0[2].command?.pathThatExposesRoot = "/home/app/.env"
         }.verdict
         #expect(verdict.findings.map(\.code) == [.gateOutdated, .gateExposesRoot])
@@ -74,7 +74,7 @@ struct UnitVerdictTests {
 
     @Test("work that nothing can end is a warning that does not block a rolling restart")
     func unstoppableWork() throws {
-        let verdict = try servingView { $0[1].command?.hasUnstoppableWork = true }.verdict
+        let verdict = try servingView { $0[1].command?.unitWarnings = [.unstoppableWork] }.verdict
         #expect(verdict.findings.map(\.code) == [.unstoppableWork])
         #expect(verdict.isReady)
     }

@@ -134,10 +134,7 @@ package struct CommandReport: Hashable, Sendable {
     /// It is false if the service has no health check.
     package var isUnchecked = false
 
-    /// Whether one of the service's systemd units lacks a working gate.
-    ///
-    /// A gate is a drop-in that keeps a unit from starting without the leader lease.
-    package var lacksGate = false
+    package var unitWarnings: Set<UnitWarning> = []
 
     /// The name of a systemd unit that can start the service without the leader lease.
     ///
@@ -145,15 +142,6 @@ package struct CommandReport: Hashable, Sendable {
     /// wrapper has a gate (a drop-in that checks the lease), but the second unit has none. The
     /// value names the second unit, and is `nil` if there is no such unit.
     package var ungatedUnit: String?
-
-    /// Whether the gate of one of the service's units should be rewritten.
-    ///
-    /// A gate is a systemd drop-in that checks the leader lease. An outdated gate either runs as
-    /// root unnecessarily, or may fail inside the unit's sandbox.
-    package var hasOutdatedGate = false
-
-    /// Whether a unit has work outside its control group that nothing would end after a kill.
-    package var hasUnstoppableWork = false
 
     /// A file system path through which an ordinary user could gain root on the peer's machine, or
     /// `nil` if there is none.
@@ -236,12 +224,12 @@ extension CommandReport: WireObject {
         cleanupFailure = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
-        lacksGate = try fields.flagIfPresent("lacksGate")
+        for warning in UnitWarning.allCases where try fields.flagIfPresent(warning.wireKey) {
+            unitWarnings.insert(warning)
+        }
         unit = try fields.textIfPresent("unit")
         unitFailure = try fields.unitFailure()
         ungatedUnit = try fields.textIfPresent("ungated")
-        hasUnstoppableWork = try fields.flagIfPresent("unstoppable")
-        hasOutdatedGate = try fields.flagIfPresent("oldGate")
         pathThatExposesRoot = try fields.textIfPresent("rootGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
@@ -270,12 +258,12 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(cleanupFailure, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
-        fields.writeIfSet(lacksGate, "lacksGate")
+        for warning in UnitWarning.allCases {
+            fields.writeIfSet(unitWarnings.contains(warning), warning.wireKey)
+        }
         fields.writeIfPresent(unit, "unit")
         fields.writeUnitFailure(unitFailure)
         fields.writeIfPresent(ungatedUnit, "ungated")
-        fields.writeIfSet(hasUnstoppableWork, "unstoppable")
-        fields.writeIfSet(hasOutdatedGate, "oldGate")
         fields.writeIfPresent(pathThatExposesRoot, "rootGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")

@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftVerdict
+internal import RaftWire
 
 extension Raftctl {
     /// The sections of the manual page that document the machine-readable output: JSON fields,
@@ -105,16 +106,10 @@ extension Raftctl {
               or another unit might still provide it.
             strayFloatingIP
               In command: true if another program has given this machine a floating address.
-            lacksGate
-              In command: true if a unit has no working gate, the drop-in that keeps it from
-              starting without the lease.
             mayEscape
               In command: true if raftd has CAP_SETUID without CAP_KILL, so that the service could
               start processes that raftd cannot kill.
-            unstoppableWork
-              In command: true if a unit has work outside its control group that nothing would end.
-            gateOutdated
-              In command: true if a unit's gate should be renewed.
+            \(unitWarningEntries)
             gateExposesRoot
               In command: if a gate has to run as root, a path through which another user can
               become root.
@@ -209,4 +204,9 @@ extension Raftctl {
               1970.
             """),
     ]
+
+    private static var unitWarningEntries: String {
+        UnitWarning.allCases.map { "\($0.jsonKey)\n  In command: true if \($0.condition)." }
+            .joined(separator: "\n")
+    }
 }

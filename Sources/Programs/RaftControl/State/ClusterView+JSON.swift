@@ -138,9 +138,9 @@ extension CommandReport {
         if let cleanupFailure { json.write(cleanupFailure, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
         if isUnchecked { json.write(true, "unchecked") }
-        if lacksGate { json.write(true, "lacksGate") }
-        if hasUnstoppableWork { json.write(true, "unstoppableWork") }
-        if hasOutdatedGate { json.write(true, "gateOutdated") }
+        for warning in UnitWarning.allCases where unitWarnings.contains(warning) {
+            json.write(true, warning.jsonKey)
+        }
         if let pathThatExposesRoot { json.write(pathThatExposesRoot, "gateExposesRoot") }
         if let addresses {
             json.write(addresses, "floatingIPs")

@@ -3,6 +3,7 @@ internal import RaftHost
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftService
+internal import RaftWire
 
 /// Periodically checks whether this machine could start the user's service.
 ///
@@ -152,16 +153,17 @@ private struct ServiceInspector: Sendable {
         inspection.startDoubts = prediction.doubts.filter { !disproved.doubts.contains($0) }
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
-        let isDropInRemoved = !dropIns.allSatisfy(FileUtilities.exists)
-        inspection.lacksGate =
-            isDropInRemoved || loaded.contains { !$0.settings.canStartBeBlocked(by: $0.gate) }
+        let isFound: [UnitWarning: Bool] = [
+            .lacksGate: !dropIns.allSatisfy(FileUtilities.exists)
+                || loaded.contains { !$0.settings.canStartBeBlocked(by: $0.gate) },
+            .unstoppableWork: hasUnstoppableContainer
+                || installedUnits.contains { $0.escapedProcessWarning(cleanup: cleanup) != nil },
+            .outdatedGate: loaded.contains(where: \.hasOutdatedGate),
+        ]
+        inspection.unitWarnings = Set(isFound.filter(\.value).keys)
         inspection.ungatedUnit =
             loaded.flatMap { $0.settings.workersBehindUmbrellaUnit(excluding: unitNames) }.first
-        inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
-        inspection.hasUnstoppableWork =
-            hasUnstoppableContainer
-            || installedUnits.contains { $0.escapedProcessWarning(cleanup: cleanup) != nil }
         if !loaded.isEmpty, loaded.count == unitNames.count {
             inspection.longestStop = loaded.map(\.settings.longestStop).reduce(.zero, +)
         }

@@ -1,6 +1,6 @@
 internal import Raft
 internal import RaftServer
-internal import RaftWire
+package import RaftWire
 
 /// The findings from inspecting the service's program and systemd units on this machine.
 ///
@@ -18,9 +18,7 @@ package struct ServiceInspection: Hashable, Sendable {
     /// A doubt is only shown to the operator, and never affects the choice of a leader.
     package var startDoubts: [String] = []
 
-    /// Whether one of the service's systemd units lacks its gate, the drop-in that keeps it from
-    /// starting without the lease.
-    package var lacksGate = false
+    package var unitWarnings: Set<UnitWarning> = []
 
     /// The name of a systemd unit that does the service's actual work, but could start without the
     /// lease.
@@ -29,14 +27,6 @@ package struct ServiceInspection: Hashable, Sendable {
     /// `postgresql@15-main`, which runs the database and has no such check. The value is `nil` if
     /// there is no such unit.
     package var ungatedUnit: String?
-
-    /// Whether a unit's gate, the systemd drop-in that checks the lease, should be rewritten.
-    ///
-    /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
-    package var hasOutdatedGate = false
-
-    /// Whether a unit has work outside its control group that nothing would end after a kill.
-    package var hasUnstoppableWork = false
 
     /// A file system path through which an ordinary user could gain root, or `nil` if there is
     /// none.
@@ -84,10 +74,8 @@ extension LeaderCommand {
 
     /// Adds the findings of the last inspection to a report for clients.
     func addInspectionFindings(to report: inout CommandReport) {
-        report.lacksGate = inspection.lacksGate
+        report.unitWarnings = inspection.unitWarnings
         report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
-        report.hasUnstoppableWork = inspection.hasUnstoppableWork
-        report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
         if run == nil, startBlocker == nil {
             report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: 120)

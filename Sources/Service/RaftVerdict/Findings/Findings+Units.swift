@@ -6,7 +6,7 @@ extension Finding.Code {
     /// A systemd unit lacks a working gate, the drop-in that keeps the unit from starting
     /// without the leader lease.
     package static let gateLost = Finding.Code(
-        "gateLost", .outage, detection: .peers { $0.command?.lacksGate == true }
+        "gateLost", .outage, detection: .peers(with: .lacksGate)
     ) {
         Sentence(
             "\($0.names) \($0.have) lost the gate of a unit, or the gate does not work, so the unit may run twice",
@@ -30,7 +30,7 @@ extension Finding.Code {
 
     /// A unit's gate, the systemd drop-in that checks the leader lease, should be rewritten.
     package static let gateOutdated = Finding.Code(
-        "gateOutdated", .warning, detection: .peers { $0.command?.hasOutdatedGate == true }
+        "gateOutdated", .warning, detection: .peers(with: .outdatedGate)
     ) {
         Sentence(
             "\($0.names) \($0.have) an outdated gate, which may give the service's account root or keep the unit from starting",
@@ -51,7 +51,7 @@ extension Finding.Code {
 
     /// A unit has work outside its control group that nothing would end after a kill.
     package static let unstoppableWork = Finding.Code(
-        "unstoppableWork", .warning, detection: .peers { $0.command?.hasUnstoppableWork == true }
+        "unstoppableWork", .warning, detection: .peers(with: .unstoppableWork)
     ) {
         Sentence(
             "the unit on \($0.names) starts work outside its control group, which would survive a crash of raftd",
