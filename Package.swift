@@ -223,10 +223,12 @@ let package = Package(
             "RaftResources", "RaftStorage", "RaftStore", "RaftVerdict",
             "RaftWire"),
         tests(
-            of: "System/ExternalStrings", "Raft", "RaftAuthentication", "RaftCommandLine",
-            "RaftControl", "RaftDaemon", "RaftExploration", "RaftGuard", "RaftMembers",
-            "RaftResources", "RaftServer", "RaftService", "RaftSimulation", "RaftStorage",
-            "RaftStore", "RaftVerdict", "RaftWire"),
+            of: "System/ExternalStrings", "ExampleViews", "Raft", "RaftAuthentication",
+            "RaftClient",
+            "RaftCommandLine", "RaftConfiguration", "RaftControl", "RaftDaemon", "RaftExploration",
+            "RaftGuard", "RaftMembers", "RaftResources", "RaftServer", "RaftService",
+            "RaftSimulation",
+            "RaftStorage", "RaftStore", "RaftVerdict", "RaftWire", "raftd"),
         tests(
             of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
             "RaftDaemon", "RaftGuard", "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftStore",

@@ -57,6 +57,9 @@ package struct ClusterView: Hashable, Sendable {
     /// The name of the client's cluster file for use in messages, such as `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 
+    /// The options that select this cluster on the client's machine, such as `--cluster web`.
+    package var selectingOptions: [String] = []
+
     /// The path of `run-cluster.sh` if that script started the peers, so that error messages can
     /// suggest its commands.
     package var script: String?
@@ -153,7 +156,9 @@ extension ClusterView {
             return PeerView(
                 peer: peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
         }
-        self.init(cluster: file.cluster, peers: peers, fileName: file.fileName)
+        self.init(
+            cluster: file.cluster, peers: peers, fileName: file.fileName,
+            selectingOptions: file.selectingOptions)
     }
 }
 

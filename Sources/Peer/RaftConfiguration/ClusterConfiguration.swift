@@ -68,6 +68,11 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// messages.
     package var fileName = ClusterConfiguration.localPath
 
+    /// The options that `raftctl` needs on this machine to act on this cluster, for use in advice.
+    ///
+    /// The list is empty if `raftctl` would choose this file anyway.
+    package var selectingOptions: [String] = []
+
     /// The peers that the cluster file itself lists, without any that were added later.
     package var listedPeers: ArraySlice<Peer> { peers.dropLast(addedCount) }
 

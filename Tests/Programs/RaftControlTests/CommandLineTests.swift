@@ -176,14 +176,13 @@ struct CommandLineTests {
 
     @Test("advice repeats the options that choose the cluster and its key")
     func advisedCommand() throws {
-        let lines = ["state", "state --cluster web", "state --config a.json --key-file a.key"]
-        verify(
-            try lines.map { try commandContext($0).raftctlForThisCluster },
-            are: """
-                raftctl
-                raftctl --config /etc/raft/web.json
-                raftctl --config a.json --key-file a.key
-                """)
+        try withFakePeers { peers in
+            let file = try peers.context("state --key-file a.key", on: CapturedOutput())
+                .loadConfiguration()
+            #expect(
+                file.raftctl("undrain", "2")
+                    == "raftctl undrain 2 --config \(peers.path) --key-file a.key")
+        }
     }
 
     @Test("a closed pipe is no error of a command, but any other failed write is")

@@ -72,7 +72,7 @@ extension CommandTests {
                 peers.run("recover --timeout 500").error
                     == "nothing was changed: peer 2 does not answer. If peers 2 and 3 are off for "
                     + "good, list only the remaining peers in \(peers.path), reload them, and run: "
-                    + "raftctl recover --gone 2,3")
+                    + "raftctl recover --gone 2,3 --config \(peers.path)")
         }
     }
 
@@ -178,14 +178,14 @@ extension CommandTests {
                 peers.transcript("transfer --to 2 --timeout 20s").withoutDurations,
                 is: """
                     raftctl: peer 1 is preferred, so the leadership will move back to peer 1 in \
-                    about 30 s. To prevent that, run: raftctl drain 1
+                    about 30 s. To prevent that, run: raftctl drain 1 --config demo.json
                     peer 2 leads term 5; peer 1 handed over in T
                     """)
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s"),
                 is: """
                     raftctl: peer 1 is preferred, so the leadership will move to peer 1 in about \
-                    30 s. To prevent that, run: raftctl drain 1
+                    30 s. To prevent that, run: raftctl drain 1 --config demo.json
                     peer 2 leads term 5 already
                     """)
             verify(
@@ -211,7 +211,7 @@ extension CommandTests {
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s"),
                 is: """
-                    exit 1: peer 3 leads term 6 again: the transfer failed; see raftctl state
+                    exit 1: peer 3 leads term 6 again: the transfer failed; see raftctl state --config demo.json
                     """)
         }
     }

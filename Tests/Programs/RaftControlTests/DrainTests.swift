@@ -41,10 +41,10 @@ struct DrainTests {
     private func drain(_ peers: FakePeers, all: Bool, timeout: String = "20s") -> String {
         do {
             let context = try peers.context("drain 1 --timeout \(timeout)", on: CapturedOutput())
-            let drain = Drain([NodeID(1)], context, try context.makeClient())
-            return try all ? drain.vacateMachine() : drain.handOver()
+            let drain = try Drain([NodeID(1)], context, try context.makeClient())
+            return try all ? drain.vacateMachine() : drain.handOver(to: nil)
         } catch {
-            return "error: \(error)"
+            return "error: \(error)".replacing(peers.path, with: "demo.json")
         }
     }
 
@@ -68,7 +68,7 @@ struct DrainTests {
             let outcome = peers.run("drain 1 --timeout 20s")
             #expect(outcome.status == .no)
             #expect(outcome.error.hasPrefix("peer 1 is drained, but the service on peer 2 exited"))
-            #expect(outcome.error.hasSuffix(" transfer --to 1"))
+            #expect(outcome.error.hasSuffix(" transfer --to 1 --config \(peers.path)"))
             #expect(peers.change { $0.drained } == [1, 3])
         }
     }
@@ -179,7 +179,7 @@ struct DrainTests {
                 is: """
                     peer 1 is still drained, and the service was not moved, because no other peer \
                     can start the service (on peer 2: no file): fix that there; if this finding \
-                    stays, test the fix with raftctl transfer --to 2
+                    stays, test the fix with raftctl transfer --to 2 --config \(peers.path)
                     """)
             peers.change { $0.silent = [1] }
             verify(
@@ -227,7 +227,7 @@ struct DrainTests {
                 drain(peers, all: false, timeout: "1s"),
                 is: """
                     error: peer 1 is drained, but the service is still stopping there; it moves \
-                    afterwards, and nothing brings it back if it fails: see raftctl state
+                    afterwards, and nothing brings it back if it fails: see raftctl state --config demo.json
                     """)
         }
     }
@@ -255,7 +255,7 @@ struct DrainTests {
                     error(of: "drain 1 --timeout 20s", .drain),
                     is: """
                         the command was interrupted; the drain of peer 1 was undone; to move the \
-                        service back, run: raftctl --config demo.json transfer --to 1
+                        service back, run: raftctl transfer --to 1 --config demo.json
                         """)
                 #expect(peers.change { $0.drained } == [3])
                 peers.change { $0.leader = 1 }

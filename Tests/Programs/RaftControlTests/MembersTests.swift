@@ -150,7 +150,7 @@ struct MembersTests {
                 member other ids | member other ids | no member same
                 the members are db1 and db2
                 db3 has been removed from the cluster, or replaced: to rejoin, run raftctl update \
-                on a current member, not on db3; otherwise run raftctl leave demo on db3
+                demo MACHINES on a current member, not on db3; otherwise run raftctl leave demo on db3
                 """)
     }
 
@@ -397,6 +397,25 @@ struct MembersTests {
             verify(
                 peers.transcript("recover --gone 2,3"),
                 is: "the only member is peer 1; peer 1 leads term 4")
+        }
+    }
+
+    @Test("a recovery on a drained survivor says at once how to finish it")
+    func drainedSurvivor() throws {
+        try withFakePeers { peers in
+            try peers.list([1])
+            peers.change {
+                $0.leader = nil
+                $0.drained = [1]
+                $0.editReport = { report in
+                    report.role = .follower
+                    report.leader = nil
+                }
+            }
+            #expect(
+                peers.run("recover --gone 2,3 --timeout 20s").error
+                    == "peer 1 is drained, so nobody can lead; to finish the recovery, run: "
+                    + "raftctl undrain 1 --config \(peers.path)")
         }
     }
 

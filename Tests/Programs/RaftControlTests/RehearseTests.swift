@@ -119,7 +119,7 @@ struct RehearseTests {
                 peers.run("rehearse --yes").error,
                 is: """
                     nothing was rehearsed, because peer 1 is paused: when the work is done, run \
-                    raftctl resume there
+                    raftctl resume --config \(peers.path) there
                     """)
         }
     }
@@ -137,15 +137,15 @@ struct RehearseTests {
                 lines.last.map(String.init),
                 is: """
                     exit 1: the service is not back on peer 1, because peer 1 is drained: when \
-                    the work there is done, run raftctl undrain 1; to move the service back, run: \
-                    raftctl --config demo.json transfer --to 1
+                    the work there is done, run raftctl undrain 1 --config demo.json; to move the service back, run: \
+                    raftctl transfer --to 1 --config demo.json
                     """)
             verify(
                 peers.run("rehearse 3 --yes --json --timeout 20s").text,
                 is: """
                     [
                       {"id":3,"works":false,"reason":"peer 3 is drained: when the work there is \
-                    done, run raftctl undrain 3"}
+                    done, run raftctl undrain 3 --config \(peers.path)"}
                     ]
 
                     """)

@@ -158,7 +158,9 @@ struct StoreCommandTests {
             let unknown = peers.run("put a 1 --timeout 1000")
             #expect(unknown.status == .tryAgain)
             #expect(unknown.error.hasPrefix("the outcome is unknown: "))
-            #expect(unknown.error.hasSuffix("raftctl get a shows whether it has"))
+            #expect(
+                unknown.error.hasSuffix("raftctl get a --config \(peers.path) shows whether it has")
+            )
         }
     }
 

@@ -10,6 +10,10 @@ import Testing
 
 @Suite("How raftctl transfer waits for the new leader and reports the result")
 struct TransferTests {
+    private let file: ClusterConfiguration
+
+    init() throws { file = try cluster(of: 3) }
+
     private let old = Self.leadership(of: 1, in: 4)
 
     private static func leadership(of leader: UInt64, in term: UInt64) -> LeaderAndTerm {
@@ -21,10 +25,10 @@ struct TransferTests {
     )
     func done() {
         let new = Self.leadership(of: 2, in: 5)
-        #expect(new.transferFailureMessage(after: old, target: nil) == nil)
-        #expect(new.transferFailureMessage(after: old, target: NodeID(2)) == nil)
+        #expect(new.transferFailureMessage(after: old, target: nil, in: file) == nil)
+        #expect(new.transferFailureMessage(after: old, target: NodeID(2), in: file) == nil)
         #expect(
-            new.transferFailureMessage(after: old, target: NodeID(3))
+            new.transferFailureMessage(after: old, target: NodeID(3), in: file)
                 == "peer 2 leads term 5, and not peer 3; try again with raftctl transfer --to 3")
     }
 
@@ -33,7 +37,7 @@ struct TransferTests {
         let new = Self.leadership(of: 1, in: 5)
         for target in [nil, NodeID(1), NodeID(2)] {
             #expect(
-                new.transferFailureMessage(after: old, target: target)
+                new.transferFailureMessage(after: old, target: target, in: file)
                     == "peer 1 leads term 5 again: the transfer failed; see raftctl state")
         }
     }

@@ -379,6 +379,14 @@ struct UpdateTests {
         #expect(try commands(.leads(1), .refuses, .refuses) == ["members --wait, ready"])
     }
 
+    @Test("a drained survivor is undrained before the recovery, which could not end otherwise")
+    func drainedSurvivor() throws {
+        let instructions = try rollout("db1", outdated: [], [.stands(1), .nothing, .refuses]) {
+            $0.isDrained = true
+        }
+        #expect(instructions.abbreviated == ["undrain db1, recover --gone db2,db3, ready"])
+    }
+
     @Test("a new timing restarts only the peers that still need it, and never drains a witness")
     func partlyNewTiming() throws {
         let timing = "--election-timeout 1s"

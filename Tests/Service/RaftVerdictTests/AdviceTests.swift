@@ -65,7 +65,7 @@ struct AdviceTests {
         let named = ClusterView(of: [], in: try cluster(of: 3) { "db\($0)" })
         let commands: Remedy = "\(named.undrainCommands(for: [NodeID(2), NodeID(3)]))"
         #expect(
-            commands.text
+            commands.text(for: named)
                 == "raftctl undrain db2 && raftctl undrain db3")
     }
 
@@ -105,7 +105,7 @@ struct AdviceTests {
         #expect(view.codes == [.removed] && !view.verdict.passesCheck)
         #expect(
             remedy(.removed, view)
-                == "to rejoin, run raftctl update on a current member, not on db3; otherwise run raftctl leave demo on db3"
+                == "to rejoin, run raftctl update demo MACHINES on a current member, not on db3; otherwise run raftctl leave demo on db3"
         )
     }
 
@@ -195,5 +195,56 @@ struct AdviceTests {
             try remedy(.noVote, installedView(of: 3, reports))
                 == "wait; but if a new machine has taken that name, run raftctl leave demo on the old one"
         )
+    }
+
+    @Test("a command selects the cluster where this machine, or the one that is meant, may need it")
+    func clusterOption() throws {
+        let reports = try servingView {
+            $0[1].isDrained = true
+            $0[2].isPaused = true
+            $0[2].command?.unitWarnings = [.unstoppableWork]
+        }.reports
+        var view = try installedView(of: 3, reports)
+        #expect(remedy(.drained, view)?.hasSuffix("run raftctl undrain db2") == true)
+        #expect(remedy(.paused, view)?.hasSuffix("run raftctl resume --cluster demo there") == true)
+        #expect(
+            remedy(.unstoppableWork, view)?.hasPrefix(
+                "run raftd --check --config /etc/raft/demo.json there") == true)
+        view.selectingOptions = ["--config", "my file.json"]
+        #expect(
+            remedy(.drained, view)?.hasSuffix("run raftctl undrain db2 --config 'my file.json'")
+                == true)
+    }
+
+    @Test("a cluster that was set up by hand is never told to run update, invite or join")
+    func setupCommands() throws {
+        let verdict = try servingView {
+            $0[0].suggestedElectionTimeout = .seconds(1)
+            $0[0].command?.suggestedElectionTimeout = .seconds(1)
+        }.verdict
+        for code in Finding.Code.allCases {
+            for case .command(let command) in verdict.sentence(for: Finding(code, [NodeID(2)]))
+                .remedy.parts
+            {
+                #expect(command.program != .setup, "\(code)")
+            }
+        }
+    }
+
+    @Test(
+        "the first peer of a new cluster waits only for a majority",
+        arguments: [(3, "peer 2 or peer 3"), (5, "2 of peers 2, 3, 4 and 5")])
+    func firstPeer(count: Int, awaited: String) throws {
+        var first = report(NodeID(1), .follower, 0, leader: nil)
+        first.mayVote = false
+        first.awaitedPeers = (2...count).map { NodeID(UInt64($0)) }
+        let view = ClusterView(of: [first], in: try cluster(of: count))
+        #expect(remedy(.noVote, view)?.hasPrefix("in a new cluster, wait for \(awaited); ") == true)
+    }
+
+    @Test("if all members answer and are drained, the only advice is to undrain them")
+    func allDrained() throws {
+        let view = try view([.stands(4)]).withModifiedReports { $0.isDrained = true }
+        #expect(remedy(.noEligiblePeer, view) == "run raftctl undrain 1")
     }
 }

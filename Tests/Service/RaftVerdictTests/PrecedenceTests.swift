@@ -118,8 +118,7 @@ struct PrecedenceTests {
         #expect(view.verdict.isReady)
         #expect(
             try withHosts(view) { "db\($0)" }.texts == [
-                "an expired lease has stopped the service on db1 4 times within an hour: run raftctl "
-                    + "update demo --election-timeout 3000ms, or in cluster.json, "
+                "an expired lease has stopped the service on db1 4 times within an hour: in cluster.json, "
                     + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
             ])
     }

@@ -75,6 +75,6 @@ extension ClusterConfiguration {
         let subject =
             indices.count == 1
             ? "peer \(peers[indices[0]].id) does not" : "none of the \(indices.count) peers"
-        return CommandError("\(subject) answer within \(limit.inWords); see raftctl state")
+        return CommandError("\(subject) answer within \(limit.inWords); see \(raftctl("state"))")
     }
 }

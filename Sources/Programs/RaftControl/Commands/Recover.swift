@@ -70,6 +70,7 @@ extension Command {
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.sleep(for: .milliseconds(50))
         }
+        try context.requireUndrainedPeer(among: remaining, client)
         let (agreedLeader, view) = try client.waitForLeader(until: context.deadline)
         guard let agreedLeader else {
             throw CommandError(
@@ -121,6 +122,22 @@ extension CommandContext {
         }
     }
 
+    /// Throws if the recovery cannot end with a leader, because the remaining peers are drained.
+    fileprivate func requireUndrainedPeer(among remaining: [NodeID], _ client: ClusterClient) throws
+    {
+        let view = try client.fetchClusterView(until: .now + .milliseconds(400)) { view in
+            remaining.allSatisfy { view.report(of: $0) != nil }
+        }
+        let drained = view.peersToUndrain(among: remaining)
+        guard view.leaderReport == nil, !drained.isEmpty,
+            remaining.allSatisfy({ view.report(of: $0) != nil })
+        else { return }
+        let commands = view.undrainCommands(for: drained).map(view.text).joined(separator: " && ")
+        throw CommandError(
+            "\(view.machines.namesJoinedByAnd(drained)) \(drained.count == 1 ? "is" : "are") drained, so nobody "
+                + "can lead; to finish the recovery, run: \(commands)")
+    }
+
     /// Returns the next step if the `silent` peers of the file are lost too.
     ///
     /// The result is `nil` if no peer answers, or if those that answer are a majority of the file.
@@ -136,7 +153,7 @@ extension CommandContext {
         guard configurationPath == installedPath, !machines.hasSharedHosts else {
             let ids = (gone + silent).sorted().map(\.description).joined(separator: ",")
             return "\(condition), list only the remaining peers in \(configurationPath.printable), "
-                + "reload them, and run: raftctl recover --gone \(ids)"
+                + "reload them, and run: \(file.raftctl("recover", "--gone", ids))"
                 + machines.recoveryWarning(for: answering)
         }
         let operands = ([file.cluster] + answering.map(machines.name)).map(\.shellQuoted)

@@ -58,7 +58,7 @@ extension CommandContext {
             )
         }
         throw CommandError(
-            "peer \(id) did not answer within \(timeout.inWords); see raftctl state, and try "
+            "peer \(id) did not answer within \(timeout.inWords); see \(client.configuration.raftctl("state")), and try "
                 + "again with a longer --timeout")
     }
 

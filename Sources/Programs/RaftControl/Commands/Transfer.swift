@@ -55,7 +55,9 @@ extension Command {
         if target == nil, view.serviceName != nil { try context.requireAbleSuccessor(client) }
         let start = Instant.now
         let new = try context.withFreshDeadline.transferLeadership(from: old, to: target, client)
-        if let failure = new.transferFailureMessage(after: old, target: target) {
+        if let failure = new.transferFailureMessage(
+            after: old, target: target, in: client.configuration)
+        {
             throw CommandError(failure)
         }
         let duration = (.now - start).inWords
@@ -113,7 +115,8 @@ extension CommandContext {
         guard let new = try context.waitForSuccessor(client, where: { $0.term > old.term }) else {
             throw CommandError(
                 "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
-                    + "was agreed on within \(context.elapsed.inWords); see raftctl state")
+                    + "was agreed on within \(context.elapsed.inWords); see \(client.configuration.raftctl("state"))"
+            )
         }
         return new
     }
@@ -166,7 +169,7 @@ extension ClusterView {
         let direction = preferred.id == former ? "back to" : "to"
         return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
             + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "
-            + "raftctl drain \(machines.operand(for: preferred.id))"
+            + text(of: .raftctl("drain", machines.argument(for: preferred.id)))
     }
 }
 
@@ -176,9 +179,14 @@ extension LeaderAndTerm {
     ///
     /// A transfer has failed if the old leader was elected again, or if a peer other than `target`
     /// was elected.
-    func transferFailureMessage(after old: LeaderAndTerm, target: NodeID?) -> String? {
-        if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
+    func transferFailureMessage(
+        after old: LeaderAndTerm, target: NodeID?, in file: ClusterConfiguration
+    ) -> String? {
+        if leader == old.leader {
+            return "\(self) again: the transfer failed; see \(file.raftctl("state"))"
+        }
         guard let target, leader != target else { return nil }
-        return "\(self), and not peer \(target); try again with raftctl transfer --to \(target)"
+        return
+            "\(self), and not peer \(target); try again with \(file.raftctl("transfer", "--to", "\(target)"))"
     }
 }

@@ -39,7 +39,7 @@ struct Drain {
         }
         let message = "\(subjectAndVerb) drained; \(machines.describe(leader))"
         guard outcome.ending == .starting else { return message }
-        return "\(message); the service is still starting there: see raftctl state"
+        return "\(message); the service is still starting there: see \(file.raftctl("state"))"
     }
 
     /// Drains this machine's peers for `drain --all`, and returns a message that names the leader.
@@ -78,7 +78,8 @@ struct Drain {
 
 // The drain's messages.
 extension Drain {
-    private var machines: MachineNames { MachineNames(client.configuration) }
+    private var file: ClusterConfiguration { client.configuration }
+    private var machines: MachineNames { MachineNames(file) }
 
     /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
     private var subjectAndVerb: String {
@@ -102,10 +103,10 @@ extension Drain {
         case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
         case .notHandedOver where driver.view.leaderReport?.command?.state == .stopping:
             return "\(subjectAndVerb) drained, but the service is still stopping there; it moves "
-                + "afterwards, and nothing brings it back if it fails: see raftctl state"
+                + "afterwards, and nothing brings it back if it fails: see \(file.raftctl("state"))"
         case .notHandedOver:
             return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
-                + "took over within \(driver.duration.inWords); see raftctl state"
+                + "took over within \(driver.duration.inWords); see \(file.raftctl("state"))"
         case .proven, .starting, .failed, .timedOut, .interrupted:
             return "\(subjectAndVerb) drained, but \(cause); \(recoveryAdvice)"
         }
@@ -120,21 +121,24 @@ extension Drain {
         if let host = outcome.restoredOn {
             return "\(undone), and the service runs on \(machines.namesJoinedByAnd([host]))"
         }
-        guard let origin = driver.move.origin else { return "\(undone); see raftctl state" }
+        guard let origin = driver.move.origin else {
+            return "\(undone); see \(file.raftctl("state"))"
+        }
         // Without a failure, the leader in the last view may be about to hand over.
         if driver.view.leaderReport?.id == origin, !driver.move.failedRuns.isEmpty {
-            return "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see raftctl state"
+            return
+                "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see \(file.raftctl("state"))"
         }
         return "\(undone); to move the service back, run: \(transferCommand(to: origin))"
     }
 
     /// The advice that tells the user how to bring the service back to the drained machine.
     private var recoveryAdvice: String {
-        "to run the service there again, run: \(context.raftctlForThisCluster) undrain "
-            + "\(machines.operand(for: ids[0])) && \(transferCommand(to: ids[0]))"
+        "to run the service there again, run: \(file.raftctl("undrain", machines.argument(for: ids[0]))) && "
+            + transferCommand(to: ids[0])
     }
 
     private func transferCommand(to id: NodeID) -> String {
-        "\(context.raftctlForThisCluster) transfer --to \(machines.operand(for: id))"
+        file.raftctl("transfer", "--to", machines.argument(for: id))
     }
 }

@@ -144,12 +144,11 @@ extension Rehearsal {
     }
 
     private func wayHome(_ view: ClusterView) -> String {
-        let command =
-            "\(context.raftctlForThisCluster) transfer --to \(machines.operand(for: home))"
+        let command = client.configuration.raftctl("transfer", "--to", machines.argument(for: home))
         guard view.leaderReport?.id == home, view.leaderReport?.command?.state != .stopping else {
             return "to move \(subject) back, run: \(command)"
         }
-        return "\(name(of: home)) leads: see raftctl state"
+        return "\(name(of: home)) leads: see \(client.configuration.raftctl("state"))"
     }
 
     var tableLines: [String] {

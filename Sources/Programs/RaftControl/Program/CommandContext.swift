@@ -84,12 +84,17 @@ struct CommandContext {
         return context.withFreshDeadline
     }
 
-    /// The start of a suggested command that acts on the same cluster as this one.
-    var raftctlForThisCluster: String {
-        let isChosen = [Flag.configuration, .cluster, .all].contains(where: arguments.has)
-        let configuration = isChosen ? " --config \(configurationPath.shellQuoted)" : ""
-        let keyFile = arguments.value(.keyFile).map { " --key-file \($0.shellQuoted)" } ?? ""
-        return "raftctl" + configuration + keyFile
+    /// The options that a suggested command needs to act on the same cluster as this one.
+    private var selectingOptions: [String] {
+        let keyFile = arguments.value(.keyFile).map { [Flag.keyFile.name, $0] } ?? []
+        let usualPath = ParsedArguments.configurationPath(given: nil)
+        guard FileUtilities.realPath(usualPath) != FileUtilities.realPath(configurationPath) else {
+            return keyFile
+        }
+        let name = SetupPaths(clusterFile: configurationPath)?.name
+        return
+            (name.map { [Flag.cluster.name, $0] } ?? [Flag.configuration.name, configurationPath])
+            + keyFile
     }
 
     /// Whether to print JSON for programs instead of text for people.
@@ -105,12 +110,14 @@ struct CommandContext {
         let isGuess =
             configurationPath == ClusterConfiguration.localPath
             && ClusterConfiguration.findClusterFile(given: arguments.value(.configuration)) == nil
-        return try .load(
+        var configuration = try ClusterConfiguration.load(
             isGuess
                 ? ClusterConfiguration.fallbackClusterFilePath(
                     acceptingSoleFile: true, optionsToChoose: optionsToChoose(among:))
                 : configurationPath
         )
+        configuration.selectingOptions = selectingOptions
+        return configuration
     }
 
     /// Returns the options with which this command can choose among the cluster files in
@@ -267,5 +274,12 @@ struct CommandContext {
             json.write(leadership.term.number, "term")
         }
         try write(json: json, lines: [sentence ?? "\(leadership.leader) \(address)"])
+    }
+}
+
+extension ClusterConfiguration {
+    /// Returns a command line of `raftctl` that acts on this cluster, for use in a message.
+    func raftctl(_ arguments: String...) -> String {
+        AdvisedCommand.raftctl(arguments).text(selecting: selectingOptions)
     }
 }

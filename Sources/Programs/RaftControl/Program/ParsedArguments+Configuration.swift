@@ -13,7 +13,15 @@ extension ParsedArguments {
         usual: (_ given: String?) -> String? = ParsedArguments.preferredConfigurationPath
     ) throws(UsageError) -> String {
         if let name = try clusterName() { return "\(directory)/\(name).json" }
-        if let path = usual(value(.configuration)) { return path }
+        return Self.configurationPath(given: value(.configuration), in: directory, usual: usual)
+    }
+
+    /// Returns the path of the cluster file for a command without `--cluster`.
+    static func configurationPath(
+        given path: String?, in directory: String = ClusterConfiguration.systemDirectory,
+        usual: (_ given: String?) -> String? = ParsedArguments.preferredConfigurationPath
+    ) -> String {
+        if let path = usual(path) { return path }
         return
             (try? ClusterConfiguration.fallbackClusterFilePath(
                 acceptingSoleFile: true, in: directory))

@@ -203,7 +203,7 @@ final class ClusterWebsite {
     private func reloadClusterFileAndKeys(at now: Instant) {
         guard let context, now >= nextFileReload else { return }
         nextFileReload = now + Self.refreshInterval
-        if let file = try? ClusterConfiguration.load(context.configurationPath),
+        if let file = try? context.loadConfiguration(),
             file.cluster == client.configuration.cluster,
             file != client.configuration.withoutAddedPeers,
             (try? client.switchToClusterFile(file)) != nil

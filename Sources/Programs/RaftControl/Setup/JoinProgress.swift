@@ -128,7 +128,7 @@ extension Finding {
         case .serviceNotRunning: view.leaderReport?.command?.state == .starting
         case .notReady:
             peers.compactMap(view.report).allSatisfy {
-                $0.command?.reason == nil && $0.silentMembers.isEmpty
+                $0.command?.isWarmUpFailing != true && $0.silentMembers.isEmpty
             }
         default: false
         }

@@ -139,7 +139,10 @@ struct RolloutPlan {
 
     private var membershipSteps: [Step] {
         guard Set(listedPeers) != Set(view.members) else { return [] }
-        return [lostMembers.isEmpty ? .waitForMembers : .recover(gone: lostMembers)]
+        guard !lostMembers.isEmpty else { return [.waitForMembers] }
+        return view.peersToUndrain(among: listedPeers).map(Step.undrain) + [
+            .recover(gone: lostMembers)
+        ]
     }
 
     /// Whether `wait --ready` can succeed once all steps are done.

@@ -30,7 +30,7 @@ extension ClusterView {
         // hand-over.
         let hint =
             verdict.worstFinding(among: [.failedBefore]) == nil
-            ? "" : "; raftctl history has the failures"
+            ? "" : "; \(text(of: .raftctl("history"))) has the failures"
         let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(to: width)

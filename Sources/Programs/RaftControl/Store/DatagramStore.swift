@@ -71,11 +71,11 @@ final class DatagramStore: StoreAccess {
             guard isUndecided else {
                 throw try diagnoseTimeout(key == nil ? "no answer" : "nothing was changed")
             }
-            let name = key.map { " \("\($0)".shellQuoted)" } ?? ""
+            let get = store.client.configuration.raftctl("get", key.map { "\($0)" } ?? "KEY")
             throw StoreProblem(
                 .unknown,
                 "the outcome is unknown: no peer confirmed the change within \(store.timeout.inWords), and it "
-                    + "may still take effect; raftctl get\(name) shows whether it has", key: key
+                    + "may still take effect; \(get) shows whether it has", key: key
             ).appendingCause(store.client.diagnoseStalledStore())
         }
     }

@@ -11,7 +11,9 @@ extension ClusterView {
     /// majority.
     package func reasonNotToStop(_ ids: [NodeID]) -> String? {
         guard let leader = agreement.agreedLeader?.leader else { return "there is \(verdict)" }
-        guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
+        guard !ids.contains(leader) else {
+            return "this machine still leads; see \(text(of: .raftctl("state")))"
+        }
         let otherPeers = peers.filter { !ids.contains($0.id) }
         let problems = otherPeers.compactMap { peer in
             reasonNotInQuorum(peer).map {
@@ -43,6 +45,14 @@ extension ClusterView {
         let because = causes.isEmpty ? "" : ", because \(causes.joined(separator: " and "))"
         return "the cluster has no majority without \(names)\(because); "
             + "if you stop or reboot \(names) now, nobody can lead"
+    }
+
+    /// Returns the drained peers among `ids` that could lead, if none of the others is willing to.
+    ///
+    /// After a recovery on these peers, nobody would lead until one of them is undrained.
+    package func peersToUndrain(among ids: [NodeID]) -> [NodeID] {
+        let candidates = reports.filter { ids.contains($0.id) && $0.priority != 0 }
+        return candidates.allSatisfy(\.isDrained) ? candidates.map(\.id) : []
     }
 
     /// The finding that says why the service does not work on the agreed leader.

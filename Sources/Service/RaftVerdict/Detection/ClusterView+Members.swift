@@ -100,7 +100,7 @@ extension ClusterView {
 
 extension StateReport {
     /// Whether the peer is completely new, with neither a term nor a membership record.
-    fileprivate var hasEmptyDisk: Bool {
+    var hasEmptyDisk: Bool {
         term == .zero && configuration?.membershipHeader?.clusterID == nil
     }
 

@@ -83,12 +83,14 @@ extension ClusterView {
                 remedy: "check their networks\(orUndrain)")
         }
         let witnesses = reports.count { $0.priority == 0 }
-        let start: Remedy = "start one of the others"
         guard witnesses < reports.count else {
-            return Sentence("only peers of priority 0 are left", remedy: start)
+            return Sentence("only peers of priority 0 are left", remedy: "start one of the others")
         }
         let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
-        return Sentence(cause, remedy: "\(start)\(orUndrain)")
+        return Sentence(
+            cause,
+            remedy: members.allSatisfy { report(of: $0) != nil }
+                ? "run \(undrainCommands(for: drained))" : "start one of the others\(orUndrain)")
     }
 
     fileprivate var noLeaderSentence: Sentence {

@@ -87,7 +87,7 @@ extension Finding.Code {
         return Sentence(
             cause,
             remedy: """
-                to rejoin, run \(mention: "update") on a current member, not on \
+                to rejoin, run \(.setup("update", $0.view.cluster, "MACHINES", on: .mentioned)) on a current member, not on \
                 \($0.view.machines.namesJoinedByOr($0.peers)); otherwise run \
                 \(.setup("leave", $0.view.cluster)) on \($0.names)
                 """)
@@ -103,7 +103,7 @@ extension Finding.Code {
         ], label: .condition("no vote yet")
     ) {
         let cause = "\($0.names) may not vote yet"
-        guard $0.detail.isEmpty else { return Sentence(cause, remedy: "wait for \($0.detail)") }
+        guard $0.detail.isEmpty else { return Sentence(cause, remedy: $0.waitForReplies) }
         guard $0.peers.allSatisfy($0.view.mayHaveBeenReplaced) else {
             return Sentence(cause, remedy: "wait")
         }
@@ -140,6 +140,22 @@ extension Finding.Code {
 }
 
 extension Wording {
+    /// The advice for a peer that may not vote until other peers have replied to it.
+    ///
+    /// In a new cluster of three, one of the two others is enough. But a peer with an empty disk
+    /// cannot tell whether the cluster is new.
+    fileprivate var waitForReplies: Remedy {
+        let awaited = peers.first.flatMap(view.report(of:))?.awaitedPeers ?? []
+        let mayBeNew = view.reports.allSatisfy { $0.hasEmptyDisk && $0.mayBootstrap }
+        guard mayBeNew, view.members.count - awaited.count < view.quorum,
+            view.quorum < view.members.count
+        else { return "wait for \(detail)" }
+        return """
+            in a new cluster, wait for \(view.describePeersNeededForMajority(among: awaited)); after \
+            the loss of a disk, wait for all other peers
+            """
+    }
+
     /// A remark in parentheses that says what is blocking a membership change.
     ///
     /// It is empty if the leader reports nothing.

@@ -107,6 +107,6 @@ extension Wording {
         let update = AdvisedCommand.setup(
             "update", view.cluster, "--election-timeout", "\(shortestTimeout.milliseconds)ms")
         let edit = Observation.advice(Timing(shortestTimeout: shortestTimeout).electionTimeout)
-        return "run \(update), or \(substitutingFileName(in: edit))"
+        return view.isInstalled ? "run \(update)" : substitutingFileName(in: edit)
     }
 }

@@ -89,7 +89,8 @@ extension Finding.Code {
     ]
 
     private static let seeKernelLog: Remedy = "see dmesg there"
-    private static let makeRoom: Remedy = "make room with \(.raftctl("delete", "--prefix"))"
+    private static let makeRoom: Remedy =
+        "make room with \(.raftctl("delete", "--prefix", "PREFIX"))"
 }
 
 extension CatchUpProgress {

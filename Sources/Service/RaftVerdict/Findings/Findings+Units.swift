@@ -10,7 +10,8 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) \($0.have) lost the gate of a unit, or the gate does not work, so the unit may run twice",
-            remedy: "write the gate's drop-in again with \($0.invitations)")
+            remedy: $0.view.isInstalled
+                ? "write the gate's drop-in again with \($0.invitations)" : installPrintedGate)
     }
 
     /// The service can start without the leader lease, because its systemd unit is only a
@@ -23,8 +24,9 @@ extension Finding.Code {
     ) {
         Sentence(
             "the unit on \($0.names) only pulls in \($0.detail), which has no gate and may run twice",
-            remedy:
-                "name that unit instead, with \(.setup("update", $0.view.cluster, "--unit", "UNIT"))"
+            remedy: $0.view.isInstalled
+                ? "name that unit instead, with \(.setup("update", $0.view.cluster, "--unit", "UNIT"))"
+                : "give raftd that unit instead"
         )
     }
 
@@ -34,7 +36,9 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) \($0.have) an outdated gate, which may give the service's account root or keep the unit from starting",
-            remedy: "run \(.setup("update", $0.view.cluster)) there; it restarts nothing")
+            remedy: $0.view.isInstalled
+                ? "run \(.setup("update", $0.view.cluster, on: .mentioned)) there; it restarts nothing"
+                : installPrintedGate)
     }
 
     /// Another user could gain root by changing a path that a unit's gate depends on.
@@ -57,4 +61,8 @@ extension Finding.Code {
             "the unit on \($0.names) starts work outside its control group, which would survive a crash of raftd",
             remedy: "run \(.raftdCheck) there to see what to change")
     }
+
+    /// The advice for a cluster that was set up by hand, where `update` and `join` do not work.
+    private static let installPrintedGate: Remedy =
+        "run \(.raftdCheck) there with the peer's options, and install the drop-in that it prints"
 }

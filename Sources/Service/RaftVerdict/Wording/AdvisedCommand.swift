@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftClient
 
 /// A command that a message tells the operator to run.
 ///
@@ -39,7 +40,7 @@ package struct AdvisedCommand: Hashable, Sendable {
         raftctl(arguments, on: machine)
     }
 
-    static func setup(_ arguments: String..., on machine: Machine = .this) -> Self {
+    package static func setup(_ arguments: String..., on machine: Machine = .this) -> Self {
         Self(program: .setup, arguments: arguments, machine: machine)
     }
 
@@ -53,8 +54,13 @@ package struct AdvisedCommand: Hashable, Sendable {
 
     static let raftdCheck = Self(program: .raftd, arguments: ["--check"], machine: .mentioned)
 
-    /// The command line for a shell.
-    package var text: String {
+    /// Returns the arguments, followed by `options` if the command needs them to find its cluster.
+    func words(selecting options: [String]) -> [String] {
+        arguments + (program == .raftctl || program == .raftd ? options : [])
+    }
+
+    /// Returns the command line for a shell, with the options that select the cluster.
+    package func text(selecting options: [String]) -> String {
         let name =
             switch program {
             case .raftctl, .setup: "raftctl"
@@ -62,8 +68,24 @@ package struct AdvisedCommand: Hashable, Sendable {
             case .journalctl: "journalctl"
             case .script(let path): path
             }
-        let line = ([name] + arguments.map(\.shellQuoted)).joined(separator: " ")
+        let line = ([name] + words(selecting: options).map(\.shellQuoted)).joined(separator: " ")
         guard case .remote(let host) = machine else { return line }
         return "ssh \(host.shellQuoted) \(line)"
+    }
+}
+
+extension ClusterView {
+    /// Returns a command line that acts on this cluster, on the machine where it is to be run.
+    package func text(of command: AdvisedCommand) -> String {
+        command.text(selecting: options(for: command))
+    }
+
+    func options(for command: AdvisedCommand) -> [String] {
+        switch (command.machine, command.program) {
+        case (.this, _): selectingOptions
+        // The other machine may have a second cluster, even if this one has not.
+        case (_, .raftctl): isInstalled ? ["--cluster", cluster] : selectingOptions
+        default: isInstalled ? ["--config", fileName] : []
+        }
     }
 }

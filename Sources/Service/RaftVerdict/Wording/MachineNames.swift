@@ -77,9 +77,6 @@ package struct MachineNames {
         usesHostNames && peers.contains { $0.id == id } ? name(of: id) : "\(id)"
     }
 
-    /// Returns ``argument(for:)``, quoted for a shell.
-    package func operand(for id: NodeID) -> String { argument(for: id).shellQuoted }
-
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: LeaderAndTerm) -> String {
         "\(namesJoinedByAnd([leadership.leader])) leads term \(leadership.term)"

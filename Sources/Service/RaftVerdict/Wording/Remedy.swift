@@ -1,3 +1,5 @@
+package import RaftClient
+
 /// The next step for the operator, as words with commands in between.
 ///
 /// It is written as a string literal, in which an ``AdvisedCommand`` stays a value:
@@ -15,11 +17,11 @@ package struct Remedy: Hashable, Sendable {
 
     package let parts: [Part]
 
-    package var text: String {
+    package func text(for view: ClusterView) -> String {
         parts.map { part in
             switch part {
             case .words(let words): words
-            case .command(let command): command.text
+            case .command(let command): view.text(of: command)
             case .mention(let name): "raftctl \(name)"
             }
         }.joined()

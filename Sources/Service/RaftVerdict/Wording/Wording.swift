@@ -23,7 +23,9 @@ extension Verdict {
     }
 
     /// Returns the next step for a finding in words, which is empty if the cause includes it.
-    package func remedyText(for finding: Finding) -> String { sentence(for: finding).remedy.text }
+    package func remedyText(for finding: Finding) -> String {
+        sentence(for: finding).remedy.text(for: view)
+    }
 
     /// Returns the message for a finding as a single line, with the cause followed by the remedy.
     package func text(of finding: Finding) -> String {
