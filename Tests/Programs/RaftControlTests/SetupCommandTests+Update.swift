@@ -79,8 +79,8 @@ extension SetupCommandTests {
                       ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
                     ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
                     wait --ready
-                      undrain db1
-                    If the first line fails, still run each undrain below it, so that no machine \
+                      (earlier=$?; undrain db1 >/dev/null; exit $earlier)
+                    If the first line fails, still run the second, so that no machine \
                     stays drained.
                     To go back, run this and the commands that it prints: raftctl update demo \
                     --without port
@@ -129,8 +129,8 @@ extension SetupCommandTests {
                       ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
                     ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
                     wait --ready
-                      undrain db1
-                    If the first line fails, still run each undrain below it, so that no machine \
+                      (earlier=$?; undrain db1 >/dev/null; exit $earlier)
+                    If the first line fails, still run the second, so that no machine \
                     stays drained.
                     To go back, run this and the commands that it prints: raftctl update demo \
                     --without unit -- app
@@ -149,8 +149,8 @@ extension SetupCommandTests {
                       ssh db2 raftctl join, ssh db3 raftctl join, ssh db2 restart, wait --ready, \
                     ssh db3 restart, wait --ready, drain db1, undrain db1, wait --ready, restart, \
                     wait --ready
-                      undrain db1
-                    If the first line fails, still run each undrain below it, so that no machine \
+                      (earlier=$?; undrain db1 >/dev/null; exit $earlier)
+                    If the first line fails, still run the second, so that no machine \
                     stays drained.
                     To go back, run this and the commands that it prints: raftctl update demo \
                     --without unit -- app

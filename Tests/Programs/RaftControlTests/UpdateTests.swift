@@ -387,6 +387,31 @@ struct UpdateTests {
         #expect(instructions.abbreviated == ["undrain db1, recover --gone db2,db3, ready"])
     }
 
+    @Test(
+        "as a script, the printed block fails if a step does, and leaves no machine drained",
+        arguments: ["nothing", "invite", "drain", "wait"], ["", "set -e; "])
+    func exitStatus(failingStep: String, options: String) throws {
+        let withSilentMachine = try rollout("", [.follows(2, 1), .leads(1), .nothing])
+        for instructions in [try rollout("--election-timeout 1s"), withSilentMachine] {
+            // These functions stand in for the programs, and `ssh` passes on a failed invitation.
+            let shell = """
+                \(options)exec 3>&1
+                raftctl() { echo "$*" >&3; case " $* " in *" \(failingStep) "*) return 1;; esac; echo sent; }
+                ssh() { case "$*" in *join) read -r invitation;; esac; }
+                systemctl() { :; }
+
+                """
+            let run = try CompletedProcess(
+                "/bin/sh", ["-c", shell + instructions.commands.joined(separator: "\n")])
+            #expect(run.hasSucceeded == (failingStep == "nothing"), "\(run.output)")
+            let lines = run.output.split(separator: "\n")
+            for host in ["db1", "db2", "db3"] {
+                let last = lines.last { $0.hasSuffix("drain \(host)") }
+                #expect(last?.contains("undrain") != false, "\(run.output)")
+            }
+        }
+    }
+
     @Test("a new timing restarts only the peers that still need it, and never drains a witness")
     func partlyNewTiming() throws {
         let timing = "--election-timeout 1s"
@@ -549,10 +574,14 @@ extension RolloutInstructions {
     fileprivate var abbreviated: [String] {
         let omitted = [
             "invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web",
-            "wait --",
+            "wait --", "earlier=$?, ", ", (exit $earlier)", "(earlier=$?; ", " >/dev/null",
+            " || true",
+            "; exit $earlier)",
         ]
-        return commands.map { line in
+        // Each undrain of the second line gets an element of its own.
+        return commands.flatMap { line in
             omitted.reduce(line.replacing(" && ", with: ", ")) { $0.replacing($1, with: "") }
+                .split(separator: "; ").map(String.init)
         }
     }
 }

@@ -8,7 +8,8 @@ internal import RaftVerdict
 ///
 /// People and scripts run every indented line, often as one block, and a shell goes on after a line
 /// that fails. So the steps that depend on each other share one line, and every other indented line
-/// is safe to run after a failure.
+/// is safe to run after a failure. A block ends with the status of its last line, so those lines
+/// pass an earlier failure on. They do so in a subshell, which does not end the operator's shell.
 struct RolloutInstructions {
     let name: String
     let plan: RolloutPlan
@@ -58,11 +59,24 @@ struct RolloutInstructions {
 
     /// The command lines for the operator, in the order in which they must be run.
     var commands: [String] {
-        let undrains: [[RolloutPlan.Step]] = drainedPeers.map { [.undrain($0)] }
-        let catchUps = plan.silentMembers.map { checkTrial + plan.catchUpSteps(for: $0) }
-        return ([plan.steps] + undrains + catchUps).map {
-            $0.map(command).joined(separator: " && ")
+        let catchUps = plan.silentMembers.map { id in
+            "earlier=$? && \(chain(checkTrial + plan.catchUpSteps(for: id))) && (exit $earlier)"
         }
+        return [chain(plan.steps)] + undrainLine + catchUps
+    }
+
+    private func chain(_ steps: [RolloutPlan.Step]) -> String {
+        steps.map(command).joined(separator: " && ")
+    }
+
+    /// The line that leaves no machine drained, if the steps drain any.
+    ///
+    /// It prints nothing, so that the error of a failed step remains the last output.
+    private var undrainLine: [String] {
+        guard !drainedPeers.isEmpty else { return [] }
+        // Under `set -e`, a machine that is down must not keep the next one drained.
+        let undrains = drainedPeers.map { "\(command(for: .undrain($0))) >/dev/null" }
+        return ["(earlier=$?; \(undrains.joined(separator: " || true; ")); exit $earlier)"]
     }
 
     /// The step that keeps a check that the leader refuses from reaching a silent machine.
@@ -86,7 +100,7 @@ struct RolloutInstructions {
         }
         if !drainedPeers.isEmpty {
             lines.append(
-                "If the first line fails, still run each undrain below it, so that no machine stays drained."
+                "If the first line fails, still run the second, so that no machine stays drained."
             )
         }
         let restartsPeer = plan.steps.contains { if case .restart = $0 { true } else { false } }
