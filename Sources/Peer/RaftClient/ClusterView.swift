@@ -115,8 +115,23 @@ package struct ClusterView: Hashable, Sendable {
     /// The number of members that form a majority.
     package var quorum: Int { members.count / 2 + 1 }
 
-    /// Whether every peer has either replied or is known to be unreachable.
-    package var isComplete: Bool { ids(unreachableBecause: .noAnswer).isEmpty }
+    /// Whether every peer that still matters has either replied or is known to be unreachable.
+    package var isComplete: Bool { ids(unreachableBecause: .noAnswer).allSatisfy(isFormerMember) }
+
+    /// This view without the peers that are neither members nor in the cluster file.
+    ///
+    /// Suppose that a command starts while the dead db3 is being removed. The client learns of db3
+    /// while it is still a member, and goes on querying it after the change. The command must not
+    /// wait for db3 to answer.
+    package var withoutFormerMembers: ClusterView {
+        var view = self
+        view.peers.removeAll { isFormerMember($0.id) }
+        return view
+    }
+
+    private func isFormerMember(_ id: NodeID) -> Bool {
+        !listedIDs.contains(id) && !members.contains(id)
+    }
 
     package func report(of id: NodeID) -> StateReport? { peers.first { $0.id == id }?.report }
 

@@ -165,7 +165,8 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
-        if case .state(let report) = reply, report.isShortened, !targets[index].needsLongReplies {
+        if case .state(let report) = reply, report.mayLackDetails, !targets[index].needsLongReplies
+        {
             targets[index].needsLongReplies = true
             return scheduleRequest(targets[index].query, to: index, at: now)
         }
@@ -320,5 +321,17 @@ package struct RetryPolicy: Hashable, Sendable {
     /// Returns how long to wait for a reply to the given attempt, where the first attempt is 0.
     package func retryDelay(after attempt: Int) -> Duration {
         retries[min(attempt, retries.count - 1)]
+    }
+}
+
+extension StateReport {
+    /// Whether a longer reply might say more.
+    ///
+    /// A peer leaves out the name of its unit without marking the report as shortened. Usually a
+    /// follower still names it. But after a recovery, terms and indices have so many digits that all
+    /// replies are long.
+    fileprivate var mayLackDetails: Bool {
+        let mayLackUnit = isLeader && command != nil && command?.unit == nil
+        return isShortened || mayLackUnit && term >= Term(1_000_000)
     }
 }

@@ -71,6 +71,19 @@ struct PeerQueryTests {
         #expect(query.targets[0].replies.count == 1)
     }
 
+    @Test(
+        "the client asks a leader again if its reply may have had no room for the unit's name",
+        arguments: [nil, "nginx"])
+    func omittedUnit(unit: String?) {
+        var query = query(of: 1)
+        var state = report(NodeID(1), .leader, 32_518_510, leader: NodeID(1))
+        state.command = CommandReport(state: .running, timeInState: .zero)
+        state.command?.unit = unit
+        _ = query.takeDueRequests(at: instant(0))
+        query.handle(.reply(.state(state), from: 0, sequence: 100), at: instant(1))
+        #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == (unit == nil ? [1_200] : []))
+    }
+
     @Test("a paginated reply that never ends is abandoned after 4,096 pages")
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))

@@ -235,4 +235,26 @@ struct ReadinessCommandTests {
 
                 """)
     }
+
+    @Test("wait --ready does not wait for a dead member that has been removed in the meantime")
+    func removedMember() throws {
+        try withPeers { peers in
+            try peers.list([1, 2])
+            try peers.setMembers([1, 2, 3])
+            let settled = peers.change { state in
+                var record = state.record
+                record?.members.removeLast()
+                return record
+            }
+            peers.change { state in
+                state.silent = [3]
+                // The client has discovered peer 3 once it sends a query there.
+                state.onQuery = { state, peer, query in
+                    if peer == 3, query == .paths { state.record = settled }
+                }
+            }
+            #expect(peers.run("wait --ready --timeout 20s").error == "")
+            #expect(peers.queries(receivedBy: 3).contains(.paths))
+        }
+    }
 }

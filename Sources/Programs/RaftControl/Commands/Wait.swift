@@ -103,8 +103,8 @@ extension CommandContext {
         func pollUntilReady(until limit: Instant) throws -> ClusterView {
             try client.pollClusterHealth(until: limit, settlingTime: timeout) {
                 waitLimit.extendIfNeeded(for: $0)
-                return $0.verdict.isReady
-            }.view
+                return $0.withoutFormerMembers.verdict.isReady
+            }.view.withoutFormerMembers
         }
         var view: ClusterView
         // A view that looked ready during an examination can be out of date by the time the

@@ -104,19 +104,6 @@ struct JoinProgress {
     }
 }
 
-extension ClusterView {
-    /// This view without the peers that are neither members nor in the cluster file.
-    ///
-    /// Suppose that db4 joins in place of the dead db3. Its `join` learns of db3 while db3 is still
-    /// a member, and the client goes on querying db3 after the change. Without this filter,
-    /// `join` would report that the cluster waits for db3.
-    var withoutFormerMembers: ClusterView {
-        var view = self
-        view.peers = peers.filter { members.contains($0.id) || listedIDs.contains($0.id) }
-        return view
-    }
-}
-
 extension Finding {
     /// Returns whether this finding is normal just after a machine has joined, and will go away by
     /// itself.
