@@ -25,8 +25,11 @@ package struct RecentRuns: Hashable, Sendable {
         failedPeers = (failedPeers + [peer]).suffix(Self.maximumFailures)
     }
 
+    /// Whether earlier failures may have been forgotten.
+    package var isFull: Bool { failedPeers.count == Self.maximumFailures }
+
     /// The peer to which the service should return after a failure, or `nil` if nothing has failed.
-    var fallbackPeer: NodeID? {
+    package var fallbackPeer: NodeID? {
         guard let lastWorkingPeer, !failedPeers.isEmpty else { return nil }
         return failedPeers.contains(lastWorkingPeer) ? nil : lastWorkingPeer
     }

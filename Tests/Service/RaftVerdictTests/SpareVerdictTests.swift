@@ -58,4 +58,55 @@ struct SpareVerdictTests {
         }
         #expect(view.codes == [])
     }
+
+    /// Returns the report of a follower on which the service failed a minute ago.
+    private func failed(inTrial: Bool) -> CommandReport {
+        var command = CommandReport(
+            state: .backingOff, timeInState: .seconds(60), exits: 1, lastStatus: 1)
+        var health = command.health
+        health.hasFailedTrial = inTrial
+        command.reportedHealth = health
+        return command
+    }
+
+    @Test(
+        "if each spare has failed its trial or is unable, the check fails, but a fix can be rolled out",
+        arguments: [false, true])
+    func failedTrials(isOneUnable: Bool) throws {
+        let view = try servingView {
+            $0[1].command = failed(inTrial: true)
+            $0[2].command = isOneUnable ? unable("no user") : failed(inTrial: true)
+        }
+        #expect(!view.verdict.passesCheck)
+        #expect(causes(view)[0].hasPrefix("no other machine can take over, because "))
+        #expect(view.verdict.isReady)
+        #expect(view.drainBlocker(for: [NodeID(1)]) == nil)
+    }
+
+    @Test("a witness or a drained follower does not make up for a spare that has failed its trial")
+    func onlySpare() throws {
+        let changes: [(inout StateReport) -> Void] = [{ $0.priority = 0 }, { $0.isDrained = true }]
+        for change in changes {
+            let view = try servingView {
+                $0[1].command = failed(inTrial: true)
+                change(&$0[2])
+            }
+            #expect(!view.verdict.passesCheck)
+        }
+    }
+
+    @Test("a failed trial is only a warning while another spare may work, or in a cluster of two")
+    func otherFailures() throws {
+        let idle = CommandReport(state: .idle, timeInState: .zero)
+        for other in [idle, failed(inTrial: false)] {
+            let view = try servingView {
+                $0[1].command = failed(inTrial: true)
+                $0[2].command = other
+            }
+            #expect(view.verdict.severity == .warning)
+        }
+        #expect(
+            try servingView(of: 2) { $0[1].command = failed(inTrial: true) }.verdict.severity
+                == .warning)
+    }
 }

@@ -17,14 +17,18 @@ extension RaftServer {
         while recordedFailedRuns < health.failedRuns {
             runs.recordFailure(on: node.id)
             recordedFailedRuns += 1
+            failedTrials.recordFailure(runs)
         }
         if health.isProven, node.isLeader { runs = RecentRuns(lastWorkingPeer: node.id) }
+        // A proven run disproves a failure, and so does a missing program that has appeared.
+        if health.failure == nil { failedTrials = FailedTrialTracker() }
         node.report(.recentRuns(runs))
     }
 
-    /// Returns `health` with the failed runs of all machines, if this peer leads.
+    /// Returns `health` with what the runs on all machines show.
     package func addingRecentRuns(to health: ServiceHealth) -> ServiceHealth {
         var health = health
+        health.hasFailedTrial = failedTrials.hasFailedTrial
         if node.isLeader { health.recentlyFailedPeers = node.host.recentRuns?.failedPeers ?? [] }
         return health
     }
@@ -63,6 +67,10 @@ extension RaftServer {
             case .probeReply(let reply) where node.host.recentRuns == RecentRuns(): reply.recentRuns
             default: nil
             }
-        if let runs { node.report(.recentRuns(runs)) }
+        guard let runs else { return }
+        node.report(.recentRuns(runs))
+        if case .appendEntries(let request) = message {
+            failedTrials.update(runs, from: request.leader, in: request.term, on: node.id)
+        }
     }
 }

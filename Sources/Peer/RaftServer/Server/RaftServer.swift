@@ -81,6 +81,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// How many of this peer's failed runs have been added to the node's `recentRuns`.
     var recordedFailedRuns: UInt64 = 0
+    var failedTrials = FailedTrialTracker()
 
     /// Whether the state machine has been up to date with the committed log at least once since
     /// this peer started.

@@ -49,6 +49,10 @@ package struct ServiceHealth: Hashable, Sendable {
     /// The last failure on this peer, or `nil` if there was none or a later run has disproved it.
     package var failure: Fitness.ServiceFailure?
 
+    /// Whether a run has failed here before it was proven, although the service then worked again
+    /// on the machine that it came from.
+    package var hasFailedTrial = false
+
     /// How many runs have failed on this peer since it started.
     ///
     /// A client compares two readings, because a poll can miss the moment of a failure.
@@ -105,6 +109,7 @@ extension ServiceHealth: WireObject {
         readiness = fitness.readiness
         failure = fitness.failure
         isProven = try fields.flagIfPresent("proven")
+        hasFailedTrial = try fields.flagIfPresent("failedTrial")
         failedRuns = try fields.numberIfPresent("failedRuns") ?? 0
         // A later release may send a blocker that this one does not know.
         blocker = try fields.textIfPresent("blocker").map { Blocker(rawValue: $0) ?? .start }
@@ -115,6 +120,7 @@ extension ServiceHealth: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try Fitness(readiness, failure: failure).write(to: &fields)
         fields.writeIfSet(isProven, "proven")
+        fields.writeIfSet(hasFailedTrial, "failedTrial")
         if failedRuns > 0 { try fields.write(failedRuns, "failedRuns") }
         fields.writeIfPresent(blocker?.rawValue, "blocker")
         fields.writeIfSet(hasLeftovers, "leftovers")

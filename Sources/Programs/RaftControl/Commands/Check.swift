@@ -22,7 +22,8 @@ extension Command {
                 peers answer and agree, and that the store has room. It tests whether the network
                 from this machine carries large datagrams and is fast enough for the cluster's
                 timing. It also checks that the service runs, and that it could move if its machine
-                were lost. A small cluster, a drained peer and an upcoming upgrade are only
+                were lost. After a rolled-back deploy or a failed rehearsal, it fails until the
+                service is proven on a second machine. A small cluster, a drained peer and an upcoming upgrade are only
                 warnings. So is a test that could not finish within --timeout.
 
                 With --all, it also looks for clusters that share a name or a port, and for

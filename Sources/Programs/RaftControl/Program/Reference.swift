@@ -118,6 +118,9 @@ extension Raftctl {
             proven
               In command: true once the current run has passed its health check and lasted 2 s
               or, without a check, has lasted 5 s.
+            failedTrial
+              In command: true if a run failed here before it was proven, and the service then
+              worked again on the machine that it came from.
             failedCheck
               In command: true if a failed health check ended the last run.
             interruptions, sparingTimeout

@@ -127,6 +127,7 @@ extension CommandReport {
         json.write(milliseconds: timeUntilRestart, "nextTry")
         json.write(reason, "reason")
         if reportedHealth?.isProven == true { json.write(true, "proven") }
+        if health.hasFailedTrial { json.write(true, "failedTrial") }
         if let failures { json.write(failures, "failures") }
         if let startDoubt { json.write(startDoubt, "doubt") }
         if failedCheck { json.write(true, "failedCheck") }

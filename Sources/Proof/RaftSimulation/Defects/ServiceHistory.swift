@@ -18,8 +18,14 @@ struct ServiceHistory: Sendable {
     /// The run that is in progress, if any.
     private(set) var current: Run?
 
-    /// The times of all failed runs.
-    private(set) var failureTimes: [TrueTime] = []
+    struct EndedRun: Hashable, Sendable {
+        let machine: Int
+        let end: TrueTime
+        let wasProven: Bool
+        let hasFailed: Bool
+    }
+
+    private var endedRuns: [EndedRun] = []
 
     /// The times of the failed runs since the last proven run that has ended.
     private var streak: [TrueTime] = []
@@ -48,15 +54,20 @@ struct ServiceHistory: Sendable {
         guard current?.machine == machine else { return }
         lastEnd = (now, isProven(at: now))
         current = nil
+        endedRuns.append(
+            EndedRun(machine: machine, end: now, wasProven: lastEnd.wasProven, hasFailed: hasFailed)
+        )
         if lastEnd.wasProven {
             streak = []
             failedMachines[machine] = nil
         }
         guard hasFailed else { return }
-        failureTimes.append(now)
         streak.append(now)
         failedMachines[machine] = failedMachines[machine] ?? now
     }
+
+    /// Returns the runs that have ended at or after a time.
+    func runs(since start: TrueTime) -> [EndedRun] { endedRuns.filter { $0.end >= start } }
 
     /// Makes a machine count as untried again.
     mutating func forgetFailure(on machine: Int) { failedMachines[machine] = nil }
@@ -86,7 +97,7 @@ extension ServiceHistory {
     }
 
     func failures(since start: TrueTime, at now: TrueTime) -> Int {
-        failureTimes.count { $0 >= start && isKnown($0, at: now) }
+        runs(since: start).count { $0.hasFailed && isKnown($0.end, at: now) }
     }
 
     func hasLastRunFailed(on machine: Int, at now: TrueTime) -> Bool {

@@ -29,6 +29,8 @@ extension SimulatedOperator {
         }
         if peers.count > 1, generator.oneIn(2) {
             verifyDrain(of: host)
+        } else if generator.oneIn(5) {
+            verifySharedCauseBlamesNoSpare()
         } else {
             verifyServiceMovesToWorkingMachine()
         }

@@ -45,6 +45,9 @@ extension SimulatedOperator {
         if !outcome.isSuccess, mustSucceed(scenario) {
             cluster.reportViolation("its drain fails, although all machines work", by: host)
         }
+        if outcome.restoredOn == peers[host].id {
+            verifyCheckFailsWithoutSpare(for: host, since: start)
+        }
     }
 
     /// Returns whether nothing could justify a failed drain.
@@ -52,7 +55,7 @@ extension SimulatedOperator {
     /// Without this test, a drain that always gives up would keep every promise.
     private func mustSucceed(_ scenario: DrainScenario) -> Bool {
         scenario.timeout == nil && scenario.signalDelay == nil && eligibleMachines.count > 1
-            && cluster.serviceHistory.failureTimes.isEmpty
+            && !cluster.serviceHistory.runs(since: .zero).contains(where: \.hasFailed)
             && peers.allSatisfy { settings.serviceWorks(despite: $0.defect) }
     }
 

@@ -132,6 +132,10 @@ extension SimulatedOperator {
                 view.report(of: unable)?.command?.state == .cannotStart
             {
                 cluster.sendQuery(.transfer(to: unable), to: leader)
+            } else if let leader = cluster.leader,
+                let failed = view.ids(where: { $0.command?.health.hasFailedTrial == true }).first
+            {
+                cluster.sendQuery(.transfer(to: failed), to: leader)
             }
             view = queryClusterView()
         }

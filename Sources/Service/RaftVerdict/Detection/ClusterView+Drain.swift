@@ -90,18 +90,19 @@ extension ClusterView {
     /// The result is `nil` if the service does not work on the leader either.
     package var transferBlocker: Finding? {
         guard let leader = leaderReport, leader.command != nil, leaderServiceProblem == nil,
-            successors.allSatisfy({ $0.lacksCommand || $0.command?.isUnableToStart == true })
+            successors.allSatisfy(\.isUnableToStart)
         else { return nil }
         return handOverBlocker(from: [leader.id])
     }
 }
 
-extension CommandReport {
-    /// Whether a follower has a blocker, or a standby that fails instead of warming up.
-    fileprivate var isUnableToStart: Bool {
-        switch health.takeover {
+extension StateReport {
+    /// Whether a follower has no service, a blocker, or a standby that fails instead of warming up.
+    var isUnableToStart: Bool {
+        guard let command else { return lacksCommand }
+        return switch command.health.takeover {
         case .unable: true
-        case .warming: isWarmUpFailing
+        case .warming: command.isWarmUpFailing
         case .ready, .doubtful: false
         }
     }

@@ -78,10 +78,11 @@ extension ClusterView {
     /// A witness, which is a member with priority 0, only votes.
     func mayLead(_ peer: StateReport) -> Bool { peer.priority != 0 && members.contains(peer.id) }
 
-    /// A warning about the followers on which the service failed when it last ran.
+    /// The finding about the followers on which the service failed when it last ran.
     ///
     /// A follower does not run the service, so it cannot know whether the cause has been fixed. The
-    /// warning therefore stays until a run is proven there.
+    /// finding therefore stays until a run is proven there. Even as a fault, it holds up no rollout,
+    /// or nobody could roll out the fix.
     private var earlierFailureFindings: [Finding] {
         makeFindings(.failedBefore) { peer in
             guard peer.id != leaderReport?.id, let health = peer.command?.health else {
@@ -89,7 +90,21 @@ extension ClusterView {
             }
             // A blocker has a finding of its own.
             return health.failure != nil && health.blocker == nil
+        }.map {
+            var finding = $0
+            if isEverySpareBroken { finding.severity = .fault }
+            return finding
         }
+    }
+
+    /// Whether each follower that may lead has failed its trial, or is unable to start the service.
+    ///
+    /// A cluster of two cannot survive the loss of its leader anyway.
+    private var isEverySpareBroken: Bool {
+        guard let leader = leaderReport, members.count >= 3 else { return false }
+        let spares = reports.filter { $0.id != leader.id && mayLead($0) && $0.isWillingToLead }
+        let others = spares.filter { $0.command?.health.hasFailedTrial != true }
+        return others.count < spares.count && others.allSatisfy(\.isUnableToStart)
     }
 
     /// The findings that say why a failing service does not move to a follower that might work.

@@ -25,11 +25,15 @@ extension Finding.Code {
     }
 
     /// The service failed on a follower when it last ran there.
+    ///
+    /// That is a fault if it leaves no machine to take over.
     package static let failedBefore = Finding.Code(
         "failedBefore", .warning, causes: [.onSamePeers(.noSuccessor)], label: .failure("failed")
     ) {
         Sentence(
-            "\($0.names) \($0.have) not run the service since it failed there",
+            $0.finding.severity >= .fault
+                ? "no other machine can take over, because the service failed on \($0.names) when it last ran there"
+                : "\($0.names) \($0.have) not run the service since it failed there",
             remedy: $0.fixAndRehearse)
     }
 
