@@ -268,4 +268,32 @@ struct DrainTests {
             }
         }
     }
+
+    @Test(
+        "drain changes nothing if --to would try nothing, or an option is wrong",
+        arguments: [
+            ("2 --to 3", 1, "peer 2 is not the leader"), ("1 --to 1", 1, "names peer 1 itself"),
+            ("1 --to 3", 1, "peer 3 is drained"), ("1 --to 9", 64, "there is no peer 9"),
+            ("1 --monitor 30", 64, "a time with a unit"),
+            ("2 --monitor soon", 64, "a time with a unit"),
+        ])
+    func refusals(options: String, status: Int32, reason: String) throws {
+        try withPeers(successor: Self.running) { peers in
+            let outcome = peers.run("drain \(options) --timeout 20s")
+            #expect(outcome.status.rawValue == status)
+            #expect(outcome.error.contains(reason))
+            #expect(peers.requests == [])
+        }
+    }
+
+    @Test("drain --to says that the old leader is not drained after a failed trial")
+    func failedTrial() throws {
+        try withPeers(successor: Self.exited(1)) { peers in
+            #expect(
+                peers.run("drain 1 --to 2 --timeout 20s").error
+                    == "the service on peer 2 exited with status 1; peer 1 is not drained, and the service runs on peer 1"
+            )
+            #expect(peers.change { $0.drained } == [3])
+        }
+    }
 }

@@ -20,6 +20,7 @@ private struct Stage {
 
     init(
         _ goal: ServiceMove.Goal = .drain([NodeID(1)]), peers: Int = 3, timeout: Duration? = nil,
+        monitor: Duration? = nil,
         before: (inout Stage) -> Void = { _ in }
     ) throws {
         view = try servingView(of: peers).withModifiedReports {
@@ -27,7 +28,7 @@ private struct Stage {
         }
         let timeouts = ServiceMove.Timeouts(
             handOver: timeout ?? .seconds(4), isExplicit: timeout != nil)
-        move = ServiceMove(goal, timeouts, at: .zero)
+        move = ServiceMove(goal, timeouts, monitoringFor: monitor, at: .zero)
         prove(on: 1)
         before(&self)
         run(for: 0.2)
@@ -243,6 +244,125 @@ struct ServiceMoveTests {
         stage.prove(on: 2)
         stage.run(for: 1)
         #expect(stage.outcome?.ending == .proven)
+    }
+
+    private let drainToPeer2 = ServiceMove.Goal.drainTo(NodeID(2), from: NodeID(1))
+
+    @Test("with --to, the old leader is drained once the service is proven on that machine")
+    func target() throws {
+        var stage = try Stage(drainToPeer2)
+        stage.start(on: 2)
+        stage.run(for: 5)
+        #expect(stage.requests.first == .transfer(to: NodeID(2)))
+        #expect(!stage.isDrained)
+        stage.prove(on: 2)
+        stage.run(for: 1)
+        #expect(stage.outcome == MoveOutcome(ending: .proven))
+        #expect(stage.isDrained)
+    }
+
+    @Test(
+        "with --to, the first failure or the loss of that machine brings the service back at once",
+        arguments: [MoveOutcome.Ending.failed, .displaced])
+    func failedTarget(ending: MoveOutcome.Ending) throws {
+        var stage = try Stage(drainToPeer2, peers: 5)
+        stage.start(on: 2)
+        stage.run(for: 1)
+        if ending == .failed { stage.fail(on: 2) }
+        stage.start(on: 3)
+        stage.run(for: 0.2)
+        #expect(stage.hasAskedForReturn && !stage.isDrained)
+        stage.start(on: 1)
+        stage.prove(on: 1)
+        stage.run(for: 1)
+        #expect(stage.outcome == MoveOutcome(ending: ending, restoredOn: NodeID(1)))
+    }
+
+    @Test("with --to, a drained machine is refused, but an earlier failure is not")
+    func refusedTarget() throws {
+        let drained = try Stage(drainToPeer2) { $0.change(2) { $0.isDrained = true } }
+        #expect(drained.outcome?.ending == .blocked(Finding(.drained, [NodeID(2)])))
+        #expect(drained.requests == [])
+        let failed = try Stage(drainToPeer2) {
+            $0.change(2) { $0.command?.reportedHealth?.failure = .init(.run) }
+        }
+        #expect(failed.requests == [.transfer(to: NodeID(2))])
+    }
+
+    /// Returns a drain that has been watching the service on peer 2 for 5 of its 10 s.
+    private func monitoredDrain(hasTarget: Bool = false) throws -> Stage {
+        var stage = try Stage(
+            hasTarget ? drainToPeer2 : .drain([NodeID(1)]), timeout: .seconds(2),
+            monitor: .seconds(10))
+        stage.start(on: 2)
+        stage.prove(on: 2)
+        stage.run(for: 5)
+        #expect(stage.outcome == nil && stage.isDrained)
+        return stage
+    }
+
+    @Test("--monitor holds off preemption, and succeeds after its time", arguments: [false, true])
+    func monitoring(hasTarget: Bool) throws {
+        var stage = try monitoredDrain(hasTarget: hasTarget)
+        stage.run(for: 4)
+        #expect(stage.outcome == nil)
+        stage.run(for: 2)
+        #expect(stage.outcome?.ending == .proven)
+        #expect(stage.requests.count { $0 == .stay(on: NodeID(2)) } > 4)
+    }
+
+    @Test(
+        "a failed run or a new leader during --monitor undoes the drain", arguments: [false, true],
+        [false, true])
+    func failureWhileMonitoring(hasTarget: Bool, hasFailed: Bool) throws {
+        var stage = try monitoredDrain(hasTarget: hasTarget)
+        if hasFailed { stage.fail(on: 2) }
+        stage.start(on: hasFailed ? 2 : 3)
+        stage.run(for: 1)
+        #expect(stage.hasAskedForReturn && !stage.isDrained)
+    }
+
+    @Test(
+        "a check that is failing at the end of --monitor has to pass or end the run",
+        arguments: [false, true])
+    func undecidedCheck(recovers: Bool) throws {
+        var stage = try monitoredDrain()
+        stage.change(2) { $0.command?.state = .failingCheck }
+        stage.run(for: 60)
+        #expect(stage.outcome == nil && stage.isDrained)
+        if recovers { stage.change(2) { $0.command?.state = .running } } else { stage.fail(on: 2) }
+        stage.run(for: 1)
+        #expect(stage.isDrained == recovers)
+        #expect((stage.outcome?.ending == .proven) == recovers)
+    }
+
+    @Test("if the watched machine is lost and only the drained one could lead, the drain is lifted")
+    func noLeaderWhileMonitoring() throws {
+        var stage = try Stage(drainToPeer2, monitor: .seconds(600))
+        stage.start(on: 2)
+        stage.prove(on: 2)
+        stage.run(for: 1)
+        stage.view.peers[1].status = .unreachable(.noAnswer)
+        stage.run(for: 3)
+        #expect(stage.isDrained)
+        stage.run(for: 3)
+        #expect(!stage.isDrained)
+    }
+
+    @Test("a signal during --monitor lifts the drain, and leaves the service where it works")
+    func signalWhileMonitoring() throws {
+        var stage = try monitoredDrain(hasTarget: true)
+        stage.move.interrupt()
+        stage.run(for: 1)
+        #expect(stage.outcome == MoveOutcome(ending: .interrupted, undrained: [NodeID(1)]))
+    }
+
+    @Test("with --monitor, a service that is still starting at the timeout is no success")
+    func monitoringNeedsProof() throws {
+        var stage = try Stage(timeout: .seconds(2), monitor: .seconds(10))
+        stage.start(on: 2)
+        stage.run(for: 10)
+        #expect(stage.outcome?.ending == .timedOut && !stage.isDrained)
     }
 
     @Test("each step of a move, and each failed run, is told once")

@@ -12,7 +12,10 @@ extension ClusterDirectory {
     ///
     /// The command must be one that accepts `--all`.
     func run(_ context: CommandContext) throws -> ExitStatus {
-        switch context.arguments.command {
+        if context.arguments.command == "drain" {
+            try context.arguments.validateDrainOfAllClusters()
+        }
+        return switch context.arguments.command {
         case "state": try runStateCommand(context)
         case "check": try runCheckCommand(context)
         case "drain":

@@ -6,6 +6,37 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
+extension Flag {
+    fileprivate static let drainTarget = Flag(
+        "--to", .required("MACHINE"),
+        "try the service on this machine only, and come back at its first failure")
+    fileprivate static let monitor = Flag(
+        "--monitor", .required("TIME"),
+        "keep watching the proven service for this long, such as 30s")
+}
+
+extension ParsedArguments {
+    /// Returns the value of `--monitor`, or `nil` if the flag is absent.
+    ///
+    /// It needs a unit, because a bare 30 means milliseconds to `--timeout`, but seconds to a reader.
+    func monitoringTime() throws(UsageError) -> Duration? {
+        guard let text = value(.monitor) else { return nil }
+        guard Double(text) == nil, let time = Duration(parsing: text, defaultUnit: .seconds),
+            time <= .seconds(86_400)
+        else {
+            throw invalidValueError(
+                for: .monitor, expected: "a time with a unit, such as 30s, up to 24h", found: text)
+        }
+        return time
+    }
+
+    /// Checks the options of `drain --all`, so that no cluster is drained after a usage error.
+    func validateDrainOfAllClusters() throws(UsageError) {
+        _ = try monitoringTime()
+        if has(.drainTarget) { throw usageError("--to and --all exclude each other") }
+    }
+}
+
 extension Command {
     /// The `raftctl drain` command, which keeps a peer from leading, for example during
     /// maintenance.
@@ -31,31 +62,48 @@ extension Command {
                 service fails on all other machines, three times on one, or after the time is up,
                 drain undoes itself and brings the service back.
 
+                To try a new version, use --to on the leader. It hands the service to that machine
+                only, and drains the old leader once the service is proven there. At the first failed
+                run, or if that machine is lost or the time runs out, the service comes back.
+
+                With --monitor, drain keeps watching after the proof, and holds the service on that
+                machine even if another is preferred. A failed run or a change of the leader in that
+                time undoes the drain. If the health check is failing at the end, drain waits for the
+                outcome. The time is added to --timeout.
+
                 Ctrl-C and SIGTERM lift an unfinished drain, and move the service back if a run has
                 failed. The end of an ssh connection does not stop the command.
 
                 Exits with 1 if the peer refuses or still leads, or if the drain was undone. If the
                 time runs out while the service is starting elsewhere and no run has failed, it
-                exits with 0. With --all, it exits with 0 only if every service is proven elsewhere,
-                and every cluster has a majority without this machine.
+                exits with 0, except with --to or --monitor. With --all, it exits with 0 only if every
+                service is proven elsewhere, and every cluster has a majority without this machine.
 
                 This command needs the key file. If the cluster has no keys, run it on the peer's
                 own machine.
                 """,
-            flags: [.all], operands: [.init("ID", isOptional: true)],
+            flags: [.drainTarget, .monitor, .all], operands: [.init("ID", isOptional: true)],
             examples: [
+                "raftctl drain --to db2 --monitor 30s",
                 "raftctl drain && apt-get upgrade", "raftctl drain --all && reboot",
                 "raftctl drain db2 --timeout 5000",
             ])
     ) { context in
         let client = try context.makeClient()
-        let context = context.extendingDefaultTimeout(
+        // With `--to`, a late election would undo a good deploy, so it gets the time of a rehearsal.
+        let usualTimeout: Duration =
+            context.arguments.has(.drainTarget) ? .seconds(2) : context.timeout
+        let context = context.withDefaultTimeout(usualTimeout).extendingDefaultTimeout(
             forElectionTimeouts: 1, of: client.configuration.timing)
         let id = try context.peerToDrainOrUndrain(client)
         // An ssh connection to the floating address ends with every drain of the leader.
         context.console.signals?.ignoreHangUp()
-        var drain = Drain([id], context, client)
+        var drain = try Drain([id], context, client)
+        let target = try context.arguments.value(.drainTarget).map {
+            try context.peerID(named: $0, client)
+        }
         let state = try context.fetchState(of: id, client)
+        if let target { try drain.requireTrial(on: target, isLeader: state.isLeader) }
         try drain.warnIfMajorityNeedsMachine()
         if !state.isLeader {
             let reply = try context.withFreshDeadline.sendAndThrowIfRefused(
@@ -68,7 +116,7 @@ extension Command {
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
-        let message = try drain.handOver()
+        let message = try drain.handOver(to: target)
         try? context.console.write(message + "\n")
         // After Ctrl-C at the last moment, `raftctl drain && reboot` must not go on either.
         return context.console.signals?.isInterrupted == true ? .no : .done

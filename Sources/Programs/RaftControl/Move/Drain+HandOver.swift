@@ -8,12 +8,13 @@ internal import RaftWire
 
 /// Carries out `raftctl drain` for one cluster with a `ServiceMove`, and puts the outcome into words.
 ///
-/// `handOver()` is the entry point for a plain drain, and `vacateMachine()` for `drain --all`.
+/// `handOver(to:)` is the entry point for a plain drain, and `vacateMachine()` for `drain --all`.
 struct Drain {
     /// The ids of the peers to drain.
     private let ids: [NodeID]
     private let context: CommandContext
     private let client: ClusterClient
+    private let monitoringTime: Duration?
 
     /// The peers that the caller has just drained itself, before it started the hand-over.
     ///
@@ -21,8 +22,9 @@ struct Drain {
     /// drain` has drained stay drained.
     var drainedByThisCommand: [NodeID] = []
 
-    init(_ ids: [NodeID], _ context: CommandContext, _ client: ClusterClient) {
+    init(_ ids: [NodeID], _ context: CommandContext, _ client: ClusterClient) throws {
         self.ids = ids
+        monitoringTime = try context.arguments.monitoringTime()
         self.context = context
         self.client = client
     }
@@ -30,9 +32,11 @@ struct Drain {
     /// Drains the leader, and returns a message that says where the service has moved.
     ///
     /// If the time runs out while the service is still starting on the new leader, and no run has
-    /// failed, the drain counts as a success.
-    func handOver() throws -> String {
-        var driver = MoveDriver(.drain(ids), alreadyDrained: drainedByThisCommand, context, client)
+    /// failed, a drain without `--to` and `--monitor` counts as a success.
+    func handOver(to target: NodeID?) throws -> String {
+        var driver = MoveDriver(
+            target.map { .drainTo($0, from: ids[0]) } ?? .drain(ids), monitoringFor: monitoringTime,
+            alreadyDrained: drainedByThisCommand, context, client)
         let outcome = driver.run()
         guard outcome.isSuccess, let leader = driver.view.agreement.agreedLeader else {
             throw CommandError(describeFailure(outcome, driver))
@@ -51,7 +55,8 @@ struct Drain {
             throw CommandError("all its peers are on this machine, so nothing was drained")
         }
         var driver = MoveDriver(
-            .vacate(ids), context.withDefaultTimeout(context.timeout * 2), client)
+            .vacate(ids), monitoringFor: monitoringTime,
+            context.withDefaultTimeout(context.timeout * 2), client)
         let outcome = driver.run()
         guard outcome.ending == .proven else {
             throw CommandError(describeFailure(outcome, driver))
@@ -64,6 +69,22 @@ struct Drain {
             throw CommandError("\(subjectAndVerb) drained, but \(reason)")
         }
         return "\(subjectAndVerb) drained; \(machines.describe(newLeader))"
+    }
+
+    /// Throws if `drain --to` could not try the service on `target`.
+    func requireTrial(on target: NodeID, isLeader: Bool) throws {
+        let name = machines.namesJoinedByAnd([target])
+        let reason: String? =
+            if !isLeader {
+                "\(subjectAndVerb) not the leader, so --to would try nothing; drain the machine that runs the service"
+            } else if ids.contains(target) {
+                "--to names \(name) itself; name another machine"
+            } else if file.peer(target)?.priority == 0 {
+                "\(name) is a witness, which never runs the service"
+            } else {
+                nil
+            }
+        if let reason { throw CommandError("nothing was drained, because \(reason)") }
     }
 
     /// Prints a warning if the cluster would stop together with the drained machine.
@@ -88,36 +109,48 @@ extension Drain {
 
     private func describeFailure(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
         let cause = driver.explanation(of: outcome.ending)
+        if case .refused = outcome.ending, let host = driver.move.proof?.peer {
+            return "the service has moved to \(machines.namesJoinedByAnd([host])), but "
+                + "\(machines.namesJoinedByAnd(ids)) has not confirmed its drain: \(cause)"
+        }
         guard outcome.stillDrained.isEmpty else {
             return "\(subjectAndVerb) probably still drained, although \(cause); \(recoveryAdvice)"
         }
         guard outcome.undrained.isEmpty else { return describeUndoneDrain(outcome, driver) }
         let isDrained = ids.allSatisfy { driver.view.report(of: $0)?.isDrained == true }
+        if case .refused = outcome.ending { return cause }
+        // With `--to`, the drain comes only after the proof.
+        if driver.move.goal.target != nil, !isDrained {
+            return driver.move.origin == nil
+                ? "nothing was drained, because \(cause)" : describeUndoneDrain(outcome, driver)
+        }
         switch outcome.ending {
-        case .refused: return cause
+        case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
         case .unreachable: return "the service was not moved, because \(cause)"
         case .blocked where isDrained:
             return
                 "\(subjectAndVerb) still drained, and the service was not moved, because \(cause)"
         case .blocked: return "nothing was drained, because \(cause)"
-        case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
         case .notHandedOver where driver.view.leaderReport?.command?.state == .stopping:
             return "\(subjectAndVerb) drained, but the service is still stopping there; it moves "
                 + "afterwards, and nothing brings it back if it fails: see \(file.raftctl("state"))"
         case .notHandedOver:
             return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
                 + "took over within \(driver.duration.inWords); see \(file.raftctl("state"))"
-        case .proven, .starting, .failed, .timedOut, .interrupted:
+        case .proven, .starting, .refused, .failed, .displaced, .timedOut, .interrupted:
             return "\(subjectAndVerb) drained, but \(cause); \(recoveryAdvice)"
         }
     }
 
     private func describeUndoneDrain(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
-        let headline =
-            outcome.ending == .failed ? "the service does not work on another machine: " : ""
-        let undone =
-            "\(headline)\(driver.explanation(of: outcome.ending)); "
-            + "the drain of \(machines.namesJoinedByAnd(outcome.undrained)) was undone"
+        let hasTriedAll =
+            outcome.ending == .failed && driver.move.goal.target == nil && monitoringTime == nil
+        let headline = hasTriedAll ? "the service does not work on another machine: " : ""
+        let drain =
+            outcome.undrained.isEmpty
+            ? "\(subjectAndVerb) not drained"
+            : "the drain of \(machines.namesJoinedByAnd(outcome.undrained)) was undone"
+        let undone = "\(headline)\(driver.explanation(of: outcome.ending)); \(drain)"
         if let host = outcome.restoredOn {
             return "\(undone), and the service runs on \(machines.namesJoinedByAnd([host]))"
         }

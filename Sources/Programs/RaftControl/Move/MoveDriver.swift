@@ -32,12 +32,14 @@ struct MoveDriver {
 
     /// Prepares a move whose successor has to be elected within the timeout of `context`.
     init(
-        _ goal: ServiceMove.Goal, alreadyDrained: [NodeID] = [], _ context: CommandContext,
+        _ goal: ServiceMove.Goal, monitoringFor time: Duration? = nil,
+        alreadyDrained: [NodeID] = [], _ context: CommandContext,
         _ client: ClusterClient
     ) {
         let timeouts = ServiceMove.Timeouts(
             handOver: context.timeout, isExplicit: context.arguments.has(.timeout))
-        move = ServiceMove(goal, timeouts, alreadyDrained: alreadyDrained, at: .now)
+        move = ServiceMove(
+            goal, timeouts, monitoringFor: time, alreadyDrained: alreadyDrained, at: .now)
         view = ClusterView(of: [], in: client.configuration)
         self.context = context
         self.client = client
@@ -96,7 +98,10 @@ struct MoveDriver {
 
     /// Updates `duration` and `lastProblem` from the latest view, unless the move is being undone.
     private mutating func recordProgress() {
-        guard [.requesting, .handingOver, .proving].contains(move.phase) else { return }
+        switch move.phase {
+        case .requesting, .handingOver, .proving, .draining, .monitoring: break
+        case .checking, .lifting, .returning, .finished: return
+        }
         if !wasWorking, let requestTime { duration = .now - requestTime }
         wasWorking = false
         guard let leader = view.leaderReport?.id else {
@@ -104,7 +109,9 @@ struct MoveDriver {
             return
         }
         let name = view.machines.namesJoinedByAnd([leader])
-        if !move.goal.accepts(leader) {
+        if case .monitoring(let host) = move.phase, host != leader {
+            lastProblem = "\(name) leads instead of \(view.machines.namesJoinedByAnd([host]))"
+        } else if !move.goal.accepts(leader) {
             lastProblem = "\(name) leads instead"
         } else if let problem = view.leaderServiceProblem {
             lastProblem = view.verdict.sentence(for: problem).cause
@@ -123,6 +130,7 @@ struct MoveDriver {
         case .refused(let peer, let reply?): "\(client.refusalError(reply, from: peer, "refuses"))"
         case .refused(let peer, nil): sendError.map { "\($0)" } ?? "peer \(peer) did not answer"
         case .failed: move.failedRuns.last?.sentence(in: view) ?? lastProblem
+        case .displaced: "the service has not stayed where it was tried, because \(lastProblem)"
         case .timedOut:
             "the time ran out, and \(move.failedRuns.last?.sentence(in: view) ?? lastProblem)"
         case .interrupted: "the command was interrupted"

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftVerdict
 
-/// The timeout, the signal and the packet loss of one simulated `raftctl drain`.
+/// The options, the signal and the packet loss of one simulated `raftctl drain`.
 struct DrainScenario {
     /// The value of `--timeout`, if it is given.
     let timeout: Duration?
@@ -12,7 +12,15 @@ struct DrainScenario {
     /// Whether some of the command's requests and replies are lost.
     let isLossy: Bool
 
-    init(using generator: inout SeededGenerator) {
+    /// The machine of `--to`, if it is given.
+    let target: Int?
+
+    /// The value of `--monitor`, if it is given.
+    let monitoringTime: Duration?
+
+    init(followers: [Int], using generator: inout SeededGenerator) {
+        target = !followers.isEmpty && generator.oneIn(3) ? generator.pick(followers) : nil
+        monitoringTime = generator.oneIn(3) ? .seconds(generator.pick([1, 15, 40])) : nil
         timeout = generator.oneIn(3) ? .milliseconds(generator.pick([300, 2_000, 8_000])) : nil
         signalDelay =
             generator.oneIn(3)
@@ -33,12 +41,19 @@ extension SimulatedOperator {
         cluster.run(for: .milliseconds(generator.number(below: 2_000)))
         // A peer of higher priority may have taken over in the meantime.
         guard cluster.hostsService(host), cluster.hasProvenService else { return }
-        let scenario = DrainScenario(using: &generator)
+        let scenario = DrainScenario(
+            followers: eligibleMachines.filter { $0 != host }, using: &generator)
         let start = now
         cluster.record(.custom(.trial, "is drained: \(scenario)"), at: host)
         guard let outcome = runDrain(of: host, scenario) else { return }
         cluster.record(.custom(.trial, "'s drain ends as \(outcome.ending)"), at: host)
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
+        if let target = scenario.target {
+            verifyTrial(on: target, from: host, since: start, outcome)
+        }
+        if let time = scenario.monitoringTime, outcome.isSuccess {
+            verifyServiceHasLasted(time, since: start)
+        }
         if outcome.ending == .interrupted, peers[host].node.isDrained {
             cluster.reportViolation("its drain stays in force after a signal", by: host)
         }
@@ -47,6 +62,36 @@ extension SimulatedOperator {
         }
         if outcome.restoredOn == peers[host].id {
             verifyCheckFailsWithoutSpare(for: host, since: start)
+        }
+    }
+
+    /// Checks that `drain --to` has tried one machine, and has cost no more than that one try.
+    private mutating func verifyTrial(
+        on target: Int, from host: Int, since start: TrueTime, _ outcome: MoveOutcome
+    ) {
+        let failures = cluster.serviceHistory.runs(since: start).filter(\.hasFailed)
+        if outcome.isSuccess {
+            guard
+                !cluster.hostsService(target)
+                    || cluster.serviceHistory.failures(since: start, at: now) > 0
+            else { return }
+            cluster.reportViolation("its drain succeeds, although the trial has not", by: host)
+        } else if peers[host].node.isDrained {
+            cluster.reportViolation("it stays drained after a failed trial", by: host)
+        } else if outcome.ending == .failed, let first = failures.first, outcome.restoredOn != nil,
+            let run = cluster.serviceHistory.current, run.machine == target, run.start > first.end
+        {
+            cluster.reportViolation(
+                "the service stays on the machine whose trial has failed", by: target)
+        }
+    }
+
+    /// Checks that no run has failed during the time of `--monitor`.
+    private mutating func verifyServiceHasLasted(_ time: Duration, since start: TrueTime) {
+        let watchStart = now + -time.microseconds
+        if watchStart < start || cluster.serviceHistory.failures(since: watchStart, at: now) > 0 {
+            cluster.reportViolation(
+                "a drain succeeds, although the service has not lasted for --monitor")
         }
     }
 

@@ -11,8 +11,12 @@ extension SimulatedOperator {
         let file = clientFile
         let signalTime = scenario.signalDelay.map { now + $0.microseconds } ?? .never
         // One attempt may be under way at the deadline, and another brings the service back.
-        let limit = now + 3 * longestServiceAttempt
-        var move = ServiceMove(.drain([peers[host].id]), timeouts(of: scenario), at: clientTime)
+        let limit =
+            now + 3 * longestServiceAttempt + (scenario.monitoringTime ?? .zero).microseconds
+        let id = peers[host].id
+        var move = ServiceMove(
+            scenario.target.map { .drainTo(NodeID(at: $0), from: id) } ?? .drain([id]),
+            timeouts(of: scenario), monitoringFor: scenario.monitoringTime, at: clientTime)
         while hasNoViolations, now < limit {
             let view = fetchView(of: file, isLossy: scenario.isLossy)
             if now >= signalTime { move.interrupt() }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCommandLine
 package import RaftClient
 internal import RaftWire
 
@@ -37,6 +38,12 @@ package struct MoveNarrator {
         case .proving where leader.command?.health.isProven == false:
             let isStarting = [.idle, .starting, .running].contains(leader.command?.state)
             return isStarting ? "the service is starting on \(name)" : nil
+        case .monitoring where leader.command?.state == .failingCheck:
+            return "the health check is failing on \(name)"
+        case .monitoring(leader.id) where view.provenLeader != nil:
+            return move.monitoringTime.map {
+                "\(subject) is proven on \(name); watching it for \($0.inWords) in all"
+            }
         default: return nil
         }
     }

@@ -19,6 +19,8 @@ package struct MoveOutcome: Hashable, Sendable {
         case notHandedOver
         /// The service has failed too often to go on.
         case failed
+        /// The peer that was being tried or watched no longer leads.
+        case displaced
         /// The time ran out after a failure, or while the service was not even starting.
         case timedOut
         case interrupted

@@ -6,20 +6,28 @@ extension ServiceMove.Goal {
     var peersToDrain: [NodeID] {
         switch self {
         case .drain(let ids), .vacate(let ids): ids
+        case .drainTo(_, let id): [id]
         case .visit: []
         }
     }
 
+    /// Whether the move is a drain of any kind, and not a step of a rehearsal.
     var isDrain: Bool { !peersToDrain.isEmpty }
 
-    /// The peers that must report their state before the move begins.
-    var namedPeers: [NodeID] {
-        if case .visit(let target) = self { [target] } else { peersToDrain }
+    /// The one peer that is to get the service, or `nil` if the cluster may choose.
+    package var target: NodeID? {
+        switch self {
+        case .visit(let target), .drainTo(let target, _): target
+        case .drain, .vacate: nil
+        }
     }
+
+    /// The peers that must report their state before the move begins.
+    var namedPeers: [NodeID] { peersToDrain + (target.map { [$0] } ?? []) }
 
     /// Returns whether the move has succeeded once the service is proven on `peer`.
     package func accepts(_ peer: NodeID) -> Bool {
-        if case .visit(let target) = self { peer == target } else { !peersToDrain.contains(peer) }
+        target.map { $0 == peer } ?? !peersToDrain.contains(peer)
     }
 
     /// Returns the finding that keeps the move from beginning, or `nil` if there is none.
@@ -27,7 +35,8 @@ extension ServiceMove.Goal {
         switch self {
         case .drain(let ids): view.handOverBlocker(from: ids)
         case .vacate(let ids): view.drainBlocker(for: ids)
-        case .visit(let target): view.report(of: target).flatMap(view.visitBlocker)
+        case .visit(let target), .drainTo(let target, _):
+            view.report(of: target).flatMap(view.visitBlocker)
         }
     }
 }

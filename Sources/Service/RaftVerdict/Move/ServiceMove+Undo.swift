@@ -16,7 +16,7 @@ extension ServiceMove {
             return .act(.send(.undrain, to: next))
         }
         guard let origin, wantsServiceBack(after: outcome.ending),
-            !goal.peersToDrain.contains(origin) || outcome.undrained.contains(origin)
+            !(earlierDrains + outcome.stillDrained).contains(origin)
         else { return .enter(.finished(outcome)) }
         failuresBeforeReturn = tally.count(on: origin)
         return .enter(.returning(outcome, to: origin))
@@ -24,7 +24,7 @@ extension ServiceMove {
 
     private func wantsServiceBack(after ending: MoveOutcome.Ending) -> Bool {
         switch ending {
-        case .failed, .timedOut: true
+        case .failed, .displaced, .timedOut: true
         case .interrupted: !failedRuns.isEmpty
         case .proven, .starting, .blocked, .unreachable, .refused, .notHandedOver: false
         }
@@ -39,7 +39,7 @@ extension ServiceMove {
         let hasFailedAtOrigin = tally.count(on: origin) > failuresBeforeReturn
         // The end of a drain's time says nothing against the run that is starting just then.
         let sparesRun =
-            outcome.ending == .timedOut && goal.isDrain
+            outcome.ending == .timedOut && goal.target == nil
             && isStartingAtDestination(view)
         guard outcome.restoredOn == nil, !hasFailedAtOrigin, !sparesRun,
             proofDeadline.allowsWaiting(after: view, at: now)

@@ -9,7 +9,7 @@ package import RaftWire
 /// cluster, passes each view to ``step(_:at:)``, and carries out the action that it gets back.
 ///
 /// Suppose that the service runs on peer 1, and that a bad version is installed on peers 2 and 3.
-/// A drain of peer 1 goes through all phases:
+/// A drain of peer 1 goes through these phases:
 ///
 /// 1. `checking`: nothing is known against peers 2 and 3, so the move may begin.
 /// 2. `requesting`: peer 1 is told to drain.
@@ -17,6 +17,12 @@ package import RaftWire
 /// 4. `proving`: the service fails on peer 2, and then on peer 3. No successor is left.
 /// 5. `lifting`: peer 1 is undrained.
 /// 6. `returning`: the leadership is transferred to peer 1, until the service is proven there.
+///
+/// With `--to`, the request is a transfer, and peer 1 is drained only after the proof, in the phase
+/// `draining`. Until then, a failing peer hands the service straight back to peer 1, where it last
+/// worked. If peer 1 were drained, the service would go to peer 3 first.
+///
+/// With `--monitor`, the phase `monitoring` comes last before a success.
 package struct ServiceMove: Sendable {
     package enum Goal: Hashable, Sendable {
         /// Drains these peers, and lets the cluster choose where the service goes.
@@ -25,6 +31,8 @@ package struct ServiceMove: Sendable {
         case vacate([NodeID])
         /// Transfers the leadership to this peer, and gives up at the first failed run.
         case visit(NodeID)
+        /// Like `visit`, and then drains the former leader (`drain --to`).
+        case drainTo(NodeID, from: NodeID)
     }
 
     package struct Timeouts: Sendable {
@@ -60,6 +68,8 @@ package struct ServiceMove: Sendable {
 
     package enum Phase: Hashable, Sendable {
         case checking, requesting, handingOver, proving
+        case draining(host: NodeID)
+        case monitoring(NodeID)
         case lifting(MoveOutcome)
         case returning(MoveOutcome, to: NodeID)
         case finished(MoveOutcome)
@@ -79,11 +89,11 @@ package struct ServiceMove: Sendable {
     /// How long the move waits for a missing report or leader, in case replies were lost.
     private static let incompleteViewTimeout = Duration.seconds(2)
 
-    /// How often the visited peer is asked not to hand over to a preferred peer.
-    private static let stayInterval = Duration.seconds(2)
-
     package let goal: Goal
     let timeouts: Timeouts
+
+    /// How long the service must keep working after its proof, or `nil` if the proof is enough.
+    package let monitoringTime: Duration?
     package private(set) var phase = Phase.checking
     private(set) var phaseStart: Instant
     private var handOverDeadline: ServiceDeadline
@@ -97,17 +107,23 @@ package struct ServiceMove: Sendable {
     /// The peers that this command has drained or tried to drain, and may therefore undrain.
     var ownDrains: [NodeID]
 
+    /// The peers that an earlier command has drained, to which the service cannot return.
+    private(set) var earlierDrains: [NodeID] = []
+
+    /// The peer on which the service was proven, and how many runs had failed by then.
+    package private(set) var proof: (peer: NodeID, failures: Int)?
+
     /// The peers that have accepted the request of the current phase.
     private(set) var confirmedPeers: [NodeID] = []
 
     /// The peer that got the last request, or `nil` once its reply has arrived.
     private var lastRecipient: NodeID?
     private var lastRefusal: ControlReply?
-    private var nextStayRequest = Instant.zero
+    var nextStayRequest = Instant.zero
     private var firstSuccessorTerm: Term?
 
     /// When a view last had an agreed leader.
-    private var lastAgreement: Instant
+    private(set) var lastAgreement: Instant
 
     /// When all peers that the goal names last answered, before the move began.
     private var lastContact: Instant
@@ -118,8 +134,11 @@ package struct ServiceMove: Sendable {
     /// Creates a move.
     ///
     /// `alreadyDrained` has the peers that the same command has just drained by itself.
-    package init(_ goal: Goal, _ timeouts: Timeouts, alreadyDrained: [NodeID] = [], at now: Instant)
-    {
+    package init(
+        _ goal: Goal, _ timeouts: Timeouts, monitoringFor monitoringTime: Duration? = nil,
+        alreadyDrained: [NodeID] = [], at now: Instant
+    ) {
+        self.monitoringTime = monitoringTime
         self.goal = goal
         self.timeouts = timeouts
         ownDrains = alreadyDrained
@@ -174,6 +193,8 @@ package struct ServiceMove: Sendable {
         case .requesting: request(view, at: now)
         case .handingOver: awaitHandOver(view, at: now)
         case .proving: awaitProof(view, at: now)
+        case .draining(let host): drainAfterProof(on: host, view, at: now)
+        case .monitoring(let host): monitor(host, view, at: now)
         case .lifting(let outcome): liftDrains(outcome, at: now)
         case .returning(let outcome, let origin): bringBack(to: origin, outcome, view, at: now)
         case .finished(let outcome): .act(.finish(outcome))
@@ -185,9 +206,11 @@ package struct ServiceMove: Sendable {
         phaseStart = now
         confirmedPeers = []
         lastRefusal = nil
+        lastRecipient = nil
         handOverDeadline = ServiceDeadline(
             timeouts.handOver, from: now, extendedWhile: timeouts.isExplicit ? [] : [.stopping])
-        proofDeadline = ProofDeadline(timeouts, from: now)
+        let watch: Duration = if case .monitoring = next { monitoringTime ?? .zero } else { .zero }
+        proofDeadline = ProofDeadline(timeouts, from: now + watch)
     }
 
     private func assertInvariants(before action: Action) {
@@ -205,12 +228,12 @@ package struct ServiceMove: Sendable {
 // The phases of a move that goes well.
 extension ServiceMove {
     /// Ends the move, and leaves any drain in place.
-    private func finish(_ ending: MoveOutcome.Ending) -> Decision {
+    func finish(_ ending: MoveOutcome.Ending) -> Decision {
         .enter(.finished(MoveOutcome(ending: ending)))
     }
 
     /// Ends the move, and undoes it.
-    private func giveUp(_ ending: MoveOutcome.Ending) -> Decision {
+    func giveUp(_ ending: MoveOutcome.Ending) -> Decision {
         .enter(.lifting(MoveOutcome(ending: ending)))
     }
 
@@ -242,20 +265,27 @@ extension ServiceMove {
         {
             origin = leader.id
         }
-        let newDrains = goal.peersToDrain.filter { view.report(of: $0)?.isDrained == false }
-        ownDrains = (ownDrains + newDrains).distinct
+        earlierDrains = goal.peersToDrain.filter {
+            view.report(of: $0)?.isDrained == true && !ownDrains.contains($0)
+        }
         return .enter(.requesting)
     }
 
     private mutating func request(_ view: ClusterView, at now: Instant) -> Decision {
         guard !isInterrupted else { return giveUp(.interrupted) }
-        if case .visit(let target) = goal { return requestTransfer(to: target, view, at: now) }
+        if let target = goal.target { return requestTransfer(to: target, view, at: now) }
+        return requestDrains(view, at: now) ?? .enter(.handingOver)
+    }
+
+    /// Returns the next step of draining the goal's peers, or `nil` once all have confirmed that.
+    mutating func requestDrains(_ view: ClusterView, at now: Instant) -> Decision? {
+        ownDrains = (ownDrains + goal.peersToDrain.filter { !earlierDrains.contains($0) }).distinct
         // A request whose reply was lost or late may still have arrived.
         if let peer = lastRecipient, view.report(of: peer)?.isDrained == true {
             confirmedPeers.append(peer)
         }
         guard let next = goal.peersToDrain.first(where: { !confirmedPeers.contains($0) }) else {
-            return .enter(.handingOver)
+            return nil
         }
         let hasTimedOut = lastRecipient == next && now >= handOverDeadline.end
         guard lastRefusal != nil || hasTimedOut else { return .act(.send(.drain, to: next)) }
@@ -286,17 +316,24 @@ extension ServiceMove {
             handOverDeadline.extendIfNeeded(for: command, at: now)
         }
         guard now >= handOverDeadline.end else { return .act(.wait) }
+        guard goal.target == nil else { return giveUp(.timedOut) }
         // A drained leader keeps running the service until a successor appears.
         let leadsOn = goal.peersToDrain.contains { view.report(of: $0)?.isLeader == true }
-        if leadsOn { return finish(.notHandedOver) }
-        return goal.isDrain ? .enter(.proving) : giveUp(.timedOut)
+        return leadsOn ? finish(.notHandedOver) : .enter(.proving)
     }
 
     private mutating func awaitProof(_ view: ClusterView, at now: Instant) -> Decision {
         firstSuccessorTerm = firstSuccessorTerm ?? view.leaderReport?.term
-        if !goal.isDrain, !failedRuns.isEmpty { return giveUp(.failed) }
-        if let leader = view.provenLeader, goal.accepts(leader) { return finish(.proven) }
+        if goal.target != nil, !failedRuns.isEmpty { return giveUp(.failed) }
+        if let leader = view.provenLeader, goal.accepts(leader) {
+            proof = (leader, failedRuns.count)
+            if case .drainTo = goal { return .enter(.draining(host: leader)) }
+            return monitoringTime == nil ? finish(.proven) : .enter(.monitoring(leader))
+        }
         if hasFailedTooOften(view, at: now) { return giveUp(.failed) }
+        if case .drainTo(let target, _) = goal, view.isLed(byOtherThan: target) {
+            return giveUp(.displaced)
+        }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard proofDeadline.allowsWaiting(after: view, at: now) else {
             if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
@@ -306,13 +343,15 @@ extension ServiceMove {
             let hasOlderLeader = view.leaderReport?.command?.reportedHealth == nil
             let mayHaveFailed = hasOlderLeader && view.leaderReport?.term != firstSuccessorTerm
             let mayGoOn =
-                goal.isDrain && failedRuns.isEmpty && !mayHaveFailed
+                goal.target == nil && monitoringTime == nil && failedRuns.isEmpty && !mayHaveFailed
                 && isStartingAtDestination(view)
             return mayGoOn ? finish(.starting) : giveUp(.timedOut)
         }
-        guard case .visit(let target) = goal, now >= nextStayRequest else { return .act(.wait) }
-        nextStayRequest = now + Self.stayInterval
-        return .act(.send(.stay(on: target), to: target))
+        if let target = goal.target { return keepService(on: target, at: now) }
+        guard monitoringTime != nil, let leader = view.leaderReport?.id, goal.accepts(leader) else {
+            return .act(.wait)
+        }
+        return keepService(on: leader, at: now)
     }
 
     private func hasFailedTooOften(_ view: ClusterView, at now: Instant) -> Bool {
