@@ -64,6 +64,20 @@ struct OutageTests {
         #expect(json(timeline(.failed)).contains(fields))
     }
 
+    @Test("the history says if a gap counts from the first failed health check")
+    func failedCheck() {
+        let timeline = LeaderTimeline([
+            leader(
+                1, from: 0, to: 9_992, [.init(.failed, from: .seconds(5), isFromFailedCheck: true)]),
+            leader(2, from: 10_000),
+        ])
+        #expect(
+            rows(timeline)[0].hasSuffix(
+                "5.0 s the service failed on db1; the gap counts from the first failed check"))
+        #expect(
+            json(timeline).contains(#""noServiceBeforeMilliseconds":5010,"fromFailedCheck":true"#))
+    }
+
     @Test("each service outage during one leader's tenure gets its own row in the history")
     func oneLeader() {
         let lapse = ServiceDowntime(.lease, from: .seconds(2), until: .seconds(3))

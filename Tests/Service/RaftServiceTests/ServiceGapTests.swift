@@ -50,4 +50,22 @@ struct ServiceGapTests {
         }
         #expect(gaps(&rig).count == LeaderChangeHistory.downtimeCapacity)
     }
+
+    @Test(
+        "an outage counts from the first of the failed checks that ended the run, and not from an earlier hiccup",
+        arguments: [true, false])
+    func failedChecks(hasEverPassed: Bool) throws {
+        var rig = Rig.running()
+        let hiccup: [HealthCheckResult] = [.passing, .failing(inARow: 1, .tookTooLong), .passing]
+        for result in hasEverPassed ? hiccup : [] { rig.take(.guardReport(.checked(result))) }
+        rig.leadOn(for: .seconds(5))
+        for count: UInt32 in 1...3 {
+            rig.take(.guardReport(.checked(.failing(inARow: count, .tookTooLong))))
+            rig.leadOn(for: .seconds(2))
+        }
+        restart(&rig, because: .check)
+        let gap = try #require(gaps(&rig).first)
+        #expect(gap.isFromFailedCheck)
+        #expect(gap.until.map { $0 - gap.from } == .milliseconds(hasEverPassed ? 6_500 : 11_500))
+    }
 }

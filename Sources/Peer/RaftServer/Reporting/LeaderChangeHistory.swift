@@ -176,22 +176,32 @@ struct LeaderChangeHistory: Hashable, Sendable {
 
     /// Records the start of a service outage in the given term.
     ///
-    /// An outage starts when the leader's work ends or fails to start.
+    /// An outage starts when the leader's work ends or fails to start. If its health check was
+    /// failing by then, the outage starts at `firstFailedCheck`.
     mutating func recordServiceDowntime(
-        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at end: Instant
+        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at end: Instant,
+        firstFailedCheck: Instant?
     ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         var downtimes = changes[index].change.downtimes
-        var from = max(.zero, end - changes[index].time)
+        var from = max(.zero, min(end, firstFailedCheck ?? end) - changes[index].time)
+        var isFromFailedCheck = firstFailedCheck != nil
+        // The time before this run started belongs to the previous outage.
+        let firstStart = changes[index].workStartTime.map { $0 - changes[index].time }
+        if isFromFailedCheck { from = max(from, downtimes.last?.until ?? firstStart ?? .zero) }
         if let last = downtimes.last {
             guard let start = last.until else { return }
             if cause == last.cause, from - start < ServiceDowntime.minimumUptime {
-                from = downtimes.removeLast().from
+                downtimes.removeLast()
+                from = last.from
+                isFromFailedCheck = last.isFromFailedCheck
             }
         }
         changes[index].change.downtimes =
-            downtimes.suffix(Self.downtimeCapacity - 1) + [.init(cause, from: from)]
+            downtimes.suffix(Self.downtimeCapacity - 1) + [
+                .init(cause, from: from, isFromFailedCheck: isFromFailedCheck)
+            ]
     }
 
     /// Returns the leader changes that follow the change with the given number, each with its

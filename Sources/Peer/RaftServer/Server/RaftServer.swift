@@ -459,9 +459,11 @@ extension RaftServer {
     }
 
     package mutating func recordWorkEnded(
-        _ cause: ServiceDowntime.Cause, in term: Term, at end: Instant
+        _ cause: ServiceDowntime.Cause, in term: Term, at end: Instant,
+        firstFailedCheck: Instant? = nil
     ) {
-        leaderHistory.recordServiceDowntime(cause, of: node.id, in: term, at: end)
+        leaderHistory.recordServiceDowntime(
+            cause, of: node.id, in: term, at: end, firstFailedCheck: firstFailedCheck)
     }
 }
 

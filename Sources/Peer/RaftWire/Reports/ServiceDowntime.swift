@@ -10,7 +10,7 @@ package struct ServiceDowntime: Hashable, Sendable {
 
     package var cause: Cause
 
-    /// The time from the leader's election until the service stopped.
+    /// The time from the leader's election until the service stopped, or began to fail its check.
     package let from: Duration
 
     /// The time from the leader's election until it restarted the service.
@@ -18,7 +18,13 @@ package struct ServiceDowntime: Hashable, Sendable {
     /// It is `nil` if that leader has not restarted the service.
     package var until: Duration?
 
-    package init(_ cause: Cause, from: Duration, until: Duration? = nil) {
+    /// Whether `from` is the first of the failed health checks that ended the run.
+    package let isFromFailedCheck: Bool
+
+    package init(
+        _ cause: Cause, from: Duration, until: Duration? = nil, isFromFailedCheck: Bool = false
+    ) {
+        self.isFromFailedCheck = isFromFailedCheck
         self.cause = cause
         self.from = from
         self.until = until
@@ -29,12 +35,14 @@ extension ServiceDowntime: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             Cause(rawValue: try fields.text("cause")) ?? .stopped,
-            from: try fields.milliseconds("from"), until: try fields.millisecondsIfPresent("until"))
+            from: try fields.milliseconds("from"), until: try fields.millisecondsIfPresent("until"),
+            isFromFailedCheck: try fields.flagIfPresent("check"))
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         fields.write(cause.rawValue, "cause")
         try fields.write(from, "from")
         try fields.writeIfPresent(until, "until")
+        fields.writeIfSet(isFromFailedCheck, "check")
     }
 }

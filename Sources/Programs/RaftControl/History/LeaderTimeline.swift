@@ -79,6 +79,8 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if the length is exact.
         var serviceBound: DurationBound?
+        /// Whether `serviceEnd` is the first of the failed health checks that ended the service.
+        var isServiceEndFailedCheck = false
         /// The peers that remember this tenure.
         var reportingPeers: [NodeID]
         /// The outages of the service during this tenure, as the leader remembers them.
@@ -207,6 +209,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// It is `nil` if the length is exact.
     private(set) var serviceBound: DurationBound?
+    private var isServiceEndFailedCheck = false
 
     /// Computes the leaderless time and the service's downtime between consecutive tenures.
     ///
@@ -231,6 +234,7 @@ struct LeaderTimeline: Equatable {
             }
             new.serviceEnd = serviceEnd
             new.serviceBound = serviceBound
+            new.isServiceEndFailedCheck = isServiceEndFailedCheck
             if let end = old.until, !new.beganEarlier {
                 new.gap = max(.zero, new.since - end)
                 new.gapBound = old.endBound
@@ -265,6 +269,7 @@ struct LeaderTimeline: Equatable {
         guard !tenure.hadNoService, hasService else { return }
         serviceEnd = tenure.lastOutage?.since
         serviceBound = tenure.lastOutage?.bound
+        isServiceEndFailedCheck = tenure.lastOutage?.isFromFailedCheck == true
     }
 
     /// Returns how long the service has been down in a cluster that currently has no leader.

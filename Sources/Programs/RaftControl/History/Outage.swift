@@ -19,6 +19,8 @@ struct Outage: Equatable {
     ///
     /// It is `nil` if the service ended because the leader was lost.
     var cause: ServiceDowntime.Cause?
+    /// Whether the outage is counted from the first failed health check, and not from the stop.
+    var isFromFailedCheck = false
 
     func length(at now: Instant) -> Duration { (until ?? EventTime(now)) - since }
 
@@ -29,6 +31,7 @@ struct Outage: Equatable {
         json.write(until != nil, "isOver")
         json.write(cause?.rawValue, "cause")
         json.write(cause?.inWords, "why")
+        if isFromFailedCheck { json.write(true, "fromFailedCheck") }
     }
 }
 

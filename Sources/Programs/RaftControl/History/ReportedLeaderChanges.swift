@@ -27,7 +27,9 @@ struct ReportedLeaderChanges: Equatable {
         /// The service outages under this leader, with absolute start and end times.
         var outages: [Outage] {
             gaps.map {
-                Outage(since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause)
+                Outage(
+                    since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause,
+                    isFromFailedCheck: $0.isFromFailedCheck)
             }
         }
     }

@@ -55,6 +55,7 @@ extension LeaderTimeline {
             if let bound = tenure.gapBound { json.write(bound.rawValue, "nobodyBeforeIs") }
             if let gap = tenure.downtimeBeforeServiceStart(at: now) {
                 json.write(milliseconds: gap, "noServiceBeforeMilliseconds")
+                if tenure.isServiceEndFailedCheck { json.write(true, "fromFailedCheck") }
                 if let bound = tenure.serviceBound {
                     json.write(bound.rawValue, "noServiceBeforeIs")
                 }
@@ -97,15 +98,20 @@ extension LeaderTimeline.Tenure {
         let term = leadership.term
         let leader = leadership.leader
         let name = machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader)
+        let fromCheck = "; the gap counts from the first failed check"
+        let reason =
+            previousLeaderFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""
+        let downtime = downtimeBeforeServiceStart(at: now)
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(leadershipDuration(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
-            .init(downtimeBeforeServiceStart(at: now), serviceBound),
-            .init(
-                previousLeaderFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""),
+            .init(downtime, serviceBound),
+            .init(reason + (isServiceEndFailedCheck && downtime != nil ? fromCheck : "")),
         ]
         return outagesWithinTenure.reduce(into: [first]) { rows, gap in
-            let why = "\(gap.cause?.inWords ?? "")\(gap.until == nil ? "; it is still down" : "")"
+            let why =
+                (gap.cause?.inWords ?? "") + (gap.isFromFailedCheck ? fromCheck : "")
+                + (gap.until == nil ? "; it is still down" : "")
             let length = Table.Cell(gap.length(at: now).inWords)
             rows.append(["\(clock(gap.since))", "\(term)", "\(name)", "", "", length, "\(why)"])
         }

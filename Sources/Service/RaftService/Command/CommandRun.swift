@@ -56,6 +56,8 @@ struct CommandRun: Hashable, Sendable {
     ///
     /// It is `nil` unless the check is currently failing.
     var checkFailure: String?
+    /// When the current series of failed health checks began, if there is a `checkFailure`.
+    private var checkFailureStart = Instant.zero
     private var isCleaningUp = false
     private var stopState = StopState.noDeadline
 
@@ -132,6 +134,17 @@ struct CommandRun: Hashable, Sendable {
     /// The reason is appended unless it is empty.
     static func describeSurvivingProcesses(_ reason: String) -> String {
         "some of its processes are still there" + (reason.isEmpty ? "" : ": \(reason)")
+    }
+
+    /// When the health check began to fail, or `nil` if it is not failing.
+    var firstFailedCheck: Instant? { checkFailure == nil ? nil : checkFailureStart }
+
+    /// Records the result of a health check, which is `nil` for a pass.
+    mutating func recordCheck(failure: String?, at now: Instant) {
+        // The guard reports no failures during the grace period, so a service that has never passed
+        // has been failing since its start.
+        if checkFailure == nil { checkFailureStart = hasPassedCheck ? now : startOrderTime }
+        checkFailure = failure
     }
 
     /// Records that systemd is starting or restarting a unit, so that the service has to pass its

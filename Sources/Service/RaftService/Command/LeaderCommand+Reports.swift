@@ -186,7 +186,7 @@ extension LeaderCommand {
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
         if isFailing != wasFailing { enterRunStage(.running(isFailingCheck: isFailing), at: now) }
-        run?.checkFailure = result.failure
+        run?.recordCheck(failure: result.failure, at: now)
         guard !isFailing else { return }
         run?.hasPassedCheck = true
         run?.hasCurrentCheckPass = true

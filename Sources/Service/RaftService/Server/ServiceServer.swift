@@ -287,7 +287,9 @@ extension ServiceServer {
     private mutating func recordServiceEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant)
     {
         guard let run = command?.run else { return }
-        peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
+        peer.recordWorkEnded(
+            cause, in: run.term, at: min(now, run.leaseUntil),
+            firstFailedCheck: run.firstFailedCheck)
     }
 }
 
