@@ -189,10 +189,6 @@ struct StartPredictionTests {
         for (settings, reason) in cases {
             #expect(try predict(unit(loadedGate(asRoot: false), settings)).blockers == [reason])
         }
-        var dependent = try unit()
-        dependent.brokenRequirement = GatedUnit.RequiredUnit(
-            name: "db.service", loadState: "masked")
-        #expect(predict(dependent).blockers == ["the required db.service is masked"])
 
         let onDisk = try unit(directory, ["Requires": texts("opt.mount")])
         #expect(predict(onDisk, mounts: "/dev/sdb /opt ext4 rw 0 0\n").blockers.count == 1)

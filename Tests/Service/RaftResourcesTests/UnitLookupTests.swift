@@ -65,8 +65,8 @@ struct UnitLookupTests {
                 "raftd@web.service": ["RuntimeDirectoryMode": mode],
             ]
             let app = try GatedUnit(unitName("app"), cluster: "web")
-            #expect(
-                app.dropIn.contains("=+") == hasRootPrefix && app.reasonStartIsRefused == refusal)
+            #expect(app.dropIn.contains("=+") == hasRootPrefix)
+            #expect(app.requiredUnits.compactMap(\.blocker).first == refusal)
         }
 
         systemd.state.units = [

@@ -92,6 +92,9 @@ private struct ServiceInspector: Sendable {
     /// As long as they stay the same, the cached `units` are reused.
     private var modificationTimes: [Int?] = []
 
+    /// When to ask systemd again about a required device or mount, which changes no unit file.
+    private var nextQuery = Instant.zero
+
     private(set) var result: ServiceInspection?
 
     /// The systemd directories that are watched for changes to unit files.
@@ -135,7 +138,8 @@ private struct ServiceInspector: Sendable {
 
     private mutating func rereadUnitsIfChanged() {
         let times = (Self.unitDirectories + dropIns).map(FileUtilities.modificationTime)
-        guard times != modificationTimes else { return }
+        let isQueryDue = units.contains(where: \.canChangeAtRunTime) && Instant.now >= nextQuery
+        guard times != modificationTimes || isQueryDue else { return }
         // If systemd does not reply, the next inspection tries again.
         guard let currentUnits = try? unitNames.map({ try GatedUnit($0, cluster: cluster) }) else {
             return
@@ -145,6 +149,7 @@ private struct ServiceInspector: Sendable {
             $0.settings.startsUnstoppableContainer(cleanup: cleanup)
         }
         modificationTimes = times
+        nextQuery = Instant.now + .seconds(5)
     }
 
     private var inspectionOfUnits: ServiceInspection {

@@ -7,10 +7,11 @@ package struct MountTable: Hashable, Sendable {
 
     /// Parses a table that has the format of `/proc/self/mounts`.
     init(_ table: String) {
-        for line in table.utf8.split(separator: UInt8(ascii: "\n")) {
+        for line in table.systemBytes.split(separator: UInt8(ascii: "\n")) {
             let fields = line.split(separator: UInt8(ascii: " "), maxSplits: 3)
             guard fields.count > 2 else { continue }
-            let directory = String(systemBytes: fields[1])
+            // The kernel writes a space as `\040`, and escapes tabs, newlines and backslashes too.
+            let directory = String(unescaping: fields[1], prefix: "\\", digits: 3, radix: 8)
             mounts.append(directory)
             if fields[2].elementsEqual("autofs".utf8) { automounts.append(directory) }
         }

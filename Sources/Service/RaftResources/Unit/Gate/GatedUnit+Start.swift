@@ -2,14 +2,11 @@
 extension GatedUnit {
     /// A short reason why systemd or the gate would refuse to start the unit on the leader, or
     /// `nil` if no reason is known.
+    ///
+    /// This covers only the unit itself. See ``RequiredUnit`` for the units that it requires.
     var reasonStartIsRefused: String? {
         if let problem = Self.description(ofLoadState: settings["LoadState"].text) {
             return "\(gate.unit) \(problem)"
-        }
-        if let required = brokenRequirement,
-            let problem = Self.description(ofLoadState: required.loadState)
-        {
-            return "the required \(required.name) \(problem)"
         }
         if let setting = settingThatShutsGate {
             return "\(setting) keeps its gate shut"
@@ -17,7 +14,7 @@ extension GatedUnit {
         return nil
     }
 
-    private static func description(ofLoadState state: String) -> String? {
+    static func description(ofLoadState state: String) -> String? {
         switch state {
         case "masked": "is masked"
         case "not-found": "is not installed"

@@ -24,13 +24,12 @@ package struct GatedUnit: Hashable, Sendable {
     /// This depends on the `RuntimeDirectoryMode=` of `raftd@NAME`.
     var isGateDirectoryPrivate = false
 
-    /// A service that this unit requires but that is masked or not installed, if there is one.
-    var brokenRequirement: RequiredUnit?
+    /// The units that this unit requires, directly or through other units.
+    var requiredUnits: [RequiredUnit] = []
 
-    struct RequiredUnit: Hashable, Sendable {
-        let name: String
-        let loadState: String
-    }
+    /// Whether this snapshot can become outdated although no unit file changes, for example when a
+    /// required device is plugged in.
+    package var canChangeAtRunTime: Bool { requiredUnits.contains(where: \.canChangeAtRunTime) }
 
     /// Whether systemd has loaded the unit's settings.
     ///
@@ -141,11 +140,9 @@ extension GatedUnit {
             unit.isGateDirectoryPrivate = mode & 0o001 == 0
         }
 
-        let required = settings.requiredServices
-        guard !required.isEmpty else { return unit }
-        unit.brokenRequirement = try result(of: .listUnits(required)).list
-            .map { RequiredUnit(name: $0[0].text, loadState: $0[2].text) }
-            .first { ["masked", "not-found"].contains($0.loadState) }
+        unit.requiredUnits = try RequiredUnit.all(of: settings) { name throws(SystemError) in
+            try result(of: .getProperties(ofAnyUnit: name))
+        }
         return unit
     }
 }

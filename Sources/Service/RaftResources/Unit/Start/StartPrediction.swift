@@ -18,13 +18,21 @@ package struct StartPrediction: Hashable, Sendable {
 
     /// Examines this machine, which can block if a network disk hangs.
     ///
-    /// `ignoringRefusals` limits the prediction to files and accounts, for a caller that is about
-    /// to replace the units' gates.
+    /// `ignoringRefusals` limits the prediction to required units, files and accounts, for a caller
+    /// that is about to replace the units' gates.
     package init(
         _ units: [GatedUnit], mounts: MountTable = .ofThisMachine,
         accounts: AccountCache = AccountCache(), ignoringRefusals: Bool = false
     ) {
         if !ignoringRefusals { blockers = units.compactMap(\.reasonStartIsRefused) }
+        for unit in units where unit.isLoaded {
+            let newBlockers = unit.requiredUnits.compactMap(\.blocker)
+            blockers += newBlockers.filter { !blockers.contains($0) }
+            let newDoubts = unit.requiredUnits.compactMap {
+                $0.doubt(aboutStartOf: unit.settings, isOnlyUnit: units.count == 1)
+            }
+            doubts += newDoubts.filter { !doubts.contains($0) }
+        }
         let pendingMounts = units.flatMap(\.settings.mountPoints).filter {
             !mounts.isMountPoint($0)
         }

@@ -1,5 +1,3 @@
-internal import RaftJSON
-
 // The other units, the mounts and the working directory that are involved when a unit starts.
 extension UnitSettings {
     /// The mount units that systemd adds as dependencies by itself, for example for `PrivateTmp=`
@@ -20,19 +18,16 @@ extension UnitSettings {
         return directory.isEmpty ? "/" : directory
     }
 
-    /// The services without which systemd refuses to start this unit.
-    var requiredServices: [UnitName] {
-        ["Requires", "Requisite", "BindsTo"].flatMap { self[$0].texts }
-            .filter { $0.hasSuffix(".service") }.compactMap(UnitName.init)
-    }
-
     /// Whether starting this unit also starts another unit that could run any program, and so could
     /// create files or accounts.
-    var startsOtherPrograms: Bool {
+    var startsOtherPrograms: Bool { !unitsThatMayRunPrograms.isEmpty }
+
+    /// The units that start together with this unit, except those known to run no other program.
+    var unitsThatMayRunPrograms: [String] {
         let harmless = [
             "sysinit", "basic", "network", "network-online", "nss-lookup", "time-sync",
         ].map { "\($0).target" }
-        return ["Wants", "Requires", "BindsTo"].flatMap { self[$0].texts }.contains { name in
+        return ["Wants", "Requires", "BindsTo"].flatMap { self[$0].texts }.filter { name in
             !harmless.contains(name)
                 && ![".slice", ".socket", ".mount"].contains(where: name.hasSuffix)
         }
@@ -41,9 +36,12 @@ extension UnitSettings {
     /// The directories at which systemd mounts a disk for this unit, such as `/srv/my-app` for
     /// `srv-my\x2dapp.mount`.
     var mountPoints: [String] {
-        dependencies(ofType: "mount").filter { !Self.implicitMounts.contains($0) }.map { name in
-            let path = name.dropLast(".mount".count).split(separator: "-").joined(separator: "/")
-            return "/" + path.replacing(text: #"\x2d"#, with: "-")
+        let names = dependencies(ofType: "mount") + dependencies(ofType: "automount")
+        return names.filter { !Self.implicitMounts.contains($0) }.map { name in
+            // This reverses the "String Escaping for Inclusion in Unit Names" of systemd.unit(5).
+            let stem = name[..<(name.lastIndex(of: ".") ?? name.endIndex)]
+            let path = "/" + stem.split(separator: "-").joined(separator: "/")
+            return String(unescaping: path.utf8, prefix: #"\x"#, digits: 2, radix: 16)
         }
     }
 
