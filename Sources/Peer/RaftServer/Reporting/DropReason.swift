@@ -25,7 +25,7 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     case stranger
     /// The sender has an incompatible `cluster.json`.
     case otherConfiguration = "other_configuration"
-    /// The datagram is a reply to a query that this peer never sent.
+    /// The datagram is a reply to a query that this peer never sent, or no longer waits for.
     case unasked
     /// The query is shorter than its reply would be.
     ///

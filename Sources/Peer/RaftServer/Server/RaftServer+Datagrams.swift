@@ -48,6 +48,11 @@ extension RaftServer {
         if receiveServiceStateReply(datagram) || receiveClusterIDReply(datagram, &step) {
             return nil
         }
+        if recentStateQueries.isAnswered(by: datagram, codec, at: step.now) {
+            // Late replies also occur in a healthy cluster, so they are counted but not logged.
+            counters.dropped[.unasked, default: 0] += 1
+            return nil
+        }
         sender = sender ?? identifyPeerBehindNAT(datagram, &step)
         guard let proof = try authenticateDatagram(datagram, from: sender, &step) else {
             return nil

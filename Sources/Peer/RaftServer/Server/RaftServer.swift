@@ -53,6 +53,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var querySchedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var serviceStateQuery: ServiceStateQuery?
+    var recentStateQueries = RecentStateQueries()
     var recordSave = RecordSaveState()
     var electionTimeoutSaver: ElectionTimeoutSaver
     var diskHealth = DiskHealth()
