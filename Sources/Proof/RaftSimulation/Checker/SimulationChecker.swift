@@ -45,6 +45,7 @@ struct SimulationChecker: Sendable {
     var leases: LeaseChecker
     var commands: CommandChecker
     var acceptedMessages: AcceptedMessageChecker
+    var replies = ReplyChecker()
     var priorities: PriorityChecker
     var drains = DrainChecker()
     var health: [HealthChecker] = []

@@ -21,6 +21,8 @@ extension SimulatedCluster {
             return
         }
         guard var envelope = datagram.envelope else {
+            let incarnation = peers[index].incarnation
+            checker.replies.recordIfQuery(datagram, from: index, in: incarnation, at: now)
             // A greeting also contains a message, and so does a datagram that is resent after an
             // authentication challenge.
             return transmitDatagram(

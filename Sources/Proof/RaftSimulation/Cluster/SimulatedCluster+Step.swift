@@ -124,6 +124,11 @@ extension SimulatedCluster {
             reportViolations(
                 checker.acceptedMessages.checkReceivedMessages(
                     events, of: index, in: incarnation, from: packet), by: index)
+            if inputs.count == 1 {
+                reportViolations(
+                    checker.replies.checkWarnings(
+                        output.log, about: packet, of: index, in: incarnation, at: now), by: index)
+            }
         }
         if let record { trackMembershipRecord(record, at: index) }
         if settings.changesMachines { collectLog(output.log, of: index) }

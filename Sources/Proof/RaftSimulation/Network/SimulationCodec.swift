@@ -38,6 +38,14 @@ enum SimulationCodec {
         return encodeDatagram(datagram, DatagramCodec(cluster: clusterName))
     }
 
+    /// Returns the sequence number of a query, or `nil` if the datagram is not a query.
+    static func querySequence(in bytes: [UInt8]) -> UInt64? {
+        guard codec.isQuery(bytes), case .query(_, let sequence)? = try? codec.decode(bytes) else {
+            return nil
+        }
+        return sequence
+    }
+
     /// Decodes a reply to a client, with the sequence number of its request.
     static func reply(in bytes: [UInt8]) -> (Reply, sequence: UInt64)? {
         guard case .reply(let reply, _, let sequence)? = try? codec.decode(bytes) else {
