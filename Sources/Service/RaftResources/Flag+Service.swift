@@ -59,7 +59,8 @@ extension Flag {
             + "machine, and the address goes to one that passes")
     package static let checkInterval = Flag(
         "--check-interval", .required("TIME"),
-        "how often to run the health check (default 1s)")
+        "how long to wait after one health check before starting the next (default 1s). With "
+            + "--check-on all, the time counts from the start of the previous check")
     package static let checkTimeout = Flag(
         "--check-timeout", .required("TIME"),
         "how long the health check may take before it counts as failed (default 1s)")
