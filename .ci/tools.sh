@@ -27,7 +27,8 @@ provide() {
         provide namespaces
         need systemctl systemd
         ;;
-    debs) download nginx nginx-common redis-server redis-tools libjemalloc2 liblzf1 ;;
+    debs) download .build/debs nginx nginx-common redis-server redis-tools libjemalloc2 liblzf1 ;;
+    dnsmasq-debs) download .build/dnsmasq-debs dnsmasq netbase runit-helper ;;
     chromium) need chromium-headless-shell chromium-headless-shell ;;
     dnsmasq) need dnsmasq dnsmasq-base --no-install-recommends ;;
     eslint) need eslint eslint --no-install-recommends ;;
@@ -36,7 +37,7 @@ provide() {
     prometheus) need promtool prometheus ;;
     ruff) install_ruff ;;
     nc) need nc netcat-openbsd ;;
-    gcc | haproxy | keepalived | lintian | shellcheck | spin | strace) need "$1" "$1" ;;
+    busybox | gcc | haproxy | keepalived | lintian | shellcheck | spin | strace) need "$1" "$1" ;;
     *) fail ".ci/steps needs the tool $1, which .ci/tools.sh does not know" ;;
     esac
 }
@@ -65,9 +66,12 @@ install_ruff() {
 }
 
 # Fetches packages that the tests install on machines of their own, so that no server starts here.
+# `$1` is the directory for them.
 download() {
+    local directory=$1
+    shift
     has apt-get || fail "apt-get is needed, to download the packages $*"
-    rm -rf .build/debs
-    mkdir -p .build/debs
-    (cd .build/debs && { apt-get download -qq "$@" || { apt-get update -qq && apt-get download -qq "$@"; }; })
+    rm -rf "$directory"
+    mkdir -p "$directory"
+    (cd "$directory" && { apt-get download -qq "$@" || { apt-get update -qq && apt-get download -qq "$@"; }; })
 }

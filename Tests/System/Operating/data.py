@@ -1,0 +1,351 @@
+#!/usr/bin/env python3
+"""Follows "Run a service that has data" with Debian's dnsmasq and Redis, through failovers and power cuts.
+
+usage: data.py BIN DEB...    (a directory with raftd, raftctl and raftsim, or a Debian package of them; and the
+                              packages that .ci/tools.sh downloads for the tools debs and dnsmasq-debs)
+
+The machines use the dnsmasq-base of this one, and the DHCP client is its busybox. A power cut ends all processes, but
+does not lose the page cache. Skipped, with a message, if such machines cannot be made.
+"""
+
+import itertools
+import os
+import re
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+from hosts import Host, Manual, call, run_steps
+from start import ADDRESS, Start, has_address
+from systemd import check, wait
+
+LEASES = "Keep a little data in the store"
+STALE = "Keep a stale copy from starting"
+OVERRIDE = "Override the refusal"
+
+DHCP_RANGE = "dhcp-range=10.0.1.100,10.0.1.199,1h\nno-resolv\n"
+EXPIRED_LEASE = "leases/10.0.1.150"
+
+
+class Writer(threading.Thread):
+    """Adds one number after the other to a set in Redis, and records when each one was acknowledged."""
+
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.acknowledged, self.given_up = {}, set()
+        self.start()
+
+    def run(self):
+        for number in itertools.count():
+            if ask_redis(f"SADD numbers {number}") == [":1"]:
+                self.acknowledged[number] = time.monotonic()
+            time.sleep(0.02)
+
+    def writes(self):
+        """Waits until Redis acknowledges a write that was sent after this call."""
+        count = len(self.acknowledged)
+        wait(lambda: len(self.acknowledged) > count + 1, "Redis acknowledges a write", 90)
+
+    def written(self):
+        """The acknowledged numbers, except for those that an earlier fault was allowed to lose."""
+        return set(self.acknowledged.copy()) - self.given_up
+
+    def lost(self):
+        """The acknowledged numbers that the primary does not have."""
+        written = self.written()
+        reply = wait(lambda: ask_redis("SMEMBERS numbers", timeout=5), "Redis answers", 60)
+        return written - {int(line) for line in reply if line.isdigit()}
+
+    def gap(self, begin):
+        """The longest time without an acknowledged write, in seconds, from the last write before `begin`."""
+        times = self.acknowledged.copy().values()
+        return max(later - earlier for earlier, later in itertools.pairwise(times) if later > begin)
+
+
+def ask_redis(command, timeout=0.3):
+    """The lines of the reply at the floating address; none if no Redis answers there."""
+    try:
+        with socket.create_connection((ADDRESS, 6379), timeout) as connection:
+            connection.sendall(f"{command}\r\nQUIT\r\n".encode())
+            with connection.makefile(encoding="utf-8") as reply:
+                return reply.read().splitlines()[:-1]
+    except OSError:
+        return []
+
+
+class Data(Start):
+    def __init__(self, place, package, *debs):
+        super().__init__(place, package)
+        self.manual = Manual(lambda page, _: page == "Data.md")
+        self.debs, self.writer, self.leases = debs, None, {}
+        self.watch.pause = 0.1
+
+    def boot_new_machines(self, *packages):
+        """Replaces all machines by new ones, with raft and the Debian packages whose names begin with these words."""
+        self.cut_power(*self.hosts)
+        self.hosts = [Host(self.place, number) for number in (1, 2, 3)]
+        for host in self.hosts:
+            host.boot()
+            host.copy(self.package, "raft.deb")
+            for path in self.debs:
+                if os.path.basename(path).startswith(packages):
+                    host.copy(path, os.path.basename(path))
+            host.begin("dpkg -i *.deb")
+        for host in self.hosts:
+            host.result("dpkg")
+
+    def create_cluster(self, section):
+        """Types the section's `init` on db1, and the commands that it prints."""
+        said = self.hosts[0].type("\n".join(self.manual.commands(section)))
+        lines = re.findall(r"^  (\S.*)$", said.partition("Next, ")[2], re.MULTILINE)
+        check(lines, f"init prints no commands: {said}")
+        for line in lines:
+            self.type_line(self.hosts[0], line)
+
+    def cut_power(self, *hosts):
+        # All cables go first, or the last machines could fail over in the meantime.
+        for host in hosts:
+            call("ip", "link", "set", host.port, "nomaster")
+        for host in hosts:
+            host.cut_power()
+
+    def power_on(self, *hosts):
+        for host in hosts:
+            host.switch_on()
+        for host in hosts:
+            host.boot()
+
+    def others(self, *excluded):
+        return [host for host in self.hosts if host not in excluded]
+
+    def leader(self):
+        return wait(lambda: next(filter(has_address, self.hosts), None), "a machine has the address", 60)
+
+
+def append(host, path, text):
+    host.write(path, host.read(path) + text)
+
+
+def request_lease(site, name, *options):
+    """Connects a new client to the network, and returns its address once the store has the lease."""
+    call("ip", "link", "add", name, "up", "type", "veth", "peer", "name", f"{name}-port")
+    call("ip", "link", "set", f"{name}-port", "master", "net", "up")
+    # The test's own address must not answer ARP requests through the client's interface.
+    call("ip", "link", "set", name, "arp", "off")
+    said = subprocess.run(
+        ["busybox", "udhcpc", "-f", "-q", "-n", "-B", "-t", "60", "-T", "1", "-s", "/bin/true", "-i", name,
+         "-x", f"hostname:{name}", *options], capture_output=True, text=True, check=False).stderr
+    found = re.search(r"lease of (\S+) obtained", said)
+    check(found, f"{name} gets no lease: {said}")
+    site.prints(site.leader(), f"raftctl get leases/{found[1]}", f" {found[1]} {name} ")
+    site.leases[name] = found[1]
+    return found[1]
+
+
+def knows_all_leases(site):
+    """Waits until the name of each client resolves, which dnsmasq can do only from the client's lease."""
+    def resolves(name, address):
+        said = subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, ADDRESS],
+                              capture_output=True, text=True, check=False).stdout
+        return f"Address: {address}\n" in said
+    wait(lambda: all(itertools.starmap(resolves, site.leases.items())), f"dnsmasq knows {site.leases}", 60)
+
+
+def set_up_dnsmasq(site):
+    site.boot_new_machines("dnsmasq", "netbase", "runit-helper")
+    for host in site.hosts:
+        host.write("/usr/local/bin/leases", site.manual.block(LEASES, "", "#!/bin/sh"), 0o755)
+        append(host, "/etc/dnsmasq.conf", DHCP_RANGE + site.manual.block(LEASES, "", "leasefile-ro"))
+    site.create_cluster(LEASES)
+    request_lease(site, "laptop")
+    knows_all_leases(site)
+
+
+def leases_survive_a_failover(site):
+    leader, taken = site.leader(), site.leases["laptop"]
+    leader.type(f"raftctl --timeout 30s put {EXPIRED_LEASE} '1000 02:00:00:00:01:50 10.0.1.150 * *'")
+    begin = time.monotonic()
+    site.cut_power(leader)
+    knows_all_leases(site)
+    gap = time.monotonic() - begin
+    check(request_lease(site, "phone", "-r", taken) != taken, "a second client gets another address")
+    wait(lambda: site.leader().enter("raftctl", "get", EXPIRED_LEASE).returncode == 1, "an expired lease is deleted")
+    site.power_on(leader)
+    return f"no service for {gap:.1f} s"
+
+
+def leases_survive_a_power_cut_of_all(site):
+    site.cut_power(*site.hosts)
+    begin = time.monotonic()
+    site.power_on(*site.hosts)
+    knows_all_leases(site)
+    return f"service {time.monotonic() - begin:.1f} s after the power is back"
+
+
+def number(host, *command):
+    """The number that a command prints, or 0 if it prints something else."""
+    said = host.enter(*command).stdout.strip()
+    return int(said) if said.isdigit() else 0
+
+
+def counter(host):
+    return number(host, "redis-cli", "get", "raft:counter")
+
+
+def is_primary(host):
+    return host.enter("redis-cli", "role").stdout.startswith("master")
+
+
+def has_rewritten_its_file(host):
+    """Whether Redis has written its append-only file anew, as it must after it has received a full copy."""
+    said = host.enter("redis-cli", "info", "persistence").stdout
+    return "aof_rewrite_in_progress:0" in said and "aof_rewrite_scheduled:0" in said
+
+
+def replicate(site, hosts=None):
+    """Waits until these machines, or all, have the writes so far on disk, and returns those writes."""
+    hosts = hosts or site.hosts
+    site.writer.writes()
+    written = site.writer.written()
+
+    def is_current(host):
+        return number(host, "redis-cli", "sismember", "numbers", str(max(written))) and has_rewritten_its_file(host)
+    wait(lambda: all(map(is_current, hosts)) and sum(map(is_primary, hosts)) == 1, "replicas follow one primary", 60)
+    return written
+
+
+def fall_behind(site, counts):
+    """Waits until the published counter has grown by this much, while the client writes."""
+    leader = site.leader()
+    goal = counter(leader) + counts
+    wait(lambda: number(leader, "raftctl", "get", "counter") >= goal, f"the counter reaches {goal}", 60)
+
+
+def keeps(site, written, begin):
+    """Checks that Redis serves again and has these writes. Returns the figures since `begin`."""
+    site.writer.writes()
+    lost = site.writer.lost()
+    check(not lost & written, f"{len(lost & written)} old writes have vanished")
+    site.writer.given_up |= lost
+    return f"no service for {site.writer.gap(begin):.1f} s; {len(lost)} writes lost"
+
+
+def has_refused(host, since):
+    """Whether the machine has refused to start since this time of day. Its journal also has the earlier boots."""
+    return "stale copy" in host.enter("journalctl", "-u", "raftd@redis", f"--since=@{int(since)}").stdout
+
+
+def set_up_redis(site):
+    site.boot_new_machines("redis", "libjemalloc", "liblzf")
+    first = site.hosts[0]
+    first.type("redis-cli -e set earlier data && redis-cli -e config set appendonly yes")
+    wait(lambda: has_rewritten_its_file(first), "the rewrite ends")
+    for host in site.hosts:
+        host.write("/usr/local/bin/redis-primary", site.manual.block(STALE, "", "#!/bin/sh"), 0o755)
+        append(host, "/etc/redis/redis.conf", site.manual.block(STALE, "", "appendonly"))
+        host.type("systemctl restart redis-server")
+    site.create_cluster(STALE)
+    site.writer = Writer()
+    replicate(site)
+    for host in site.hosts:
+        site.prints(host, "redis-cli get earlier", "data")
+
+
+def redis_moves_on_request(site):
+    written, begin = replicate(site), time.monotonic()
+    site.type_line(site.leader(), "raftctl transfer")
+    figures = keeps(site, written, begin)
+    replicate(site)
+    return figures
+
+
+def redis_fails_over(site):
+    written, leader, begin = replicate(site), site.leader(), time.monotonic()
+    site.cut_power(leader)
+    figures = keeps(site, written, begin)
+    site.power_on(leader)
+    return figures
+
+
+def redis_leaves_a_machine_that_is_cut_off(site):
+    written, leader, begin = replicate(site), site.leader(), time.monotonic()
+    call("ip", "link", "set", leader.port, "nomaster")
+    figures = keeps(site, written, begin)
+    call("ip", "link", "set", leader.port, "master", "net")
+    replicate(site)
+    return figures
+
+
+def redis_survives_a_power_cut_of_all(site):
+    written, begin = replicate(site), time.monotonic()
+    site.cut_power(*site.hosts)
+    site.power_on(*site.hosts)
+    return keeps(site, written, begin)
+
+
+def boot_a_stale_machine_first(site):
+    """One machine is off for about 8 s, and then all lose power. Returns that machine, and the writes so far.
+
+    The stale machine also lacks the last changes to the store, so it cannot win the first election. It wins a later one
+    because Redis is late on the other machines, as it is when it has much to load.
+    """
+    replicate(site)
+    stale = site.others(site.leader())[0]
+    site.cut_power(stale)
+    for host in site.others(stale):
+        host.type("systemctl disable redis-server")
+    fall_behind(site, 8)
+    written = replicate(site, site.others(stale))
+    site.cut_power(*site.others(stale))
+    site.power_on(stale)
+    site.power_on(*site.others(stale))
+    return stale, written
+
+
+def a_stale_copy_does_not_start(site):
+    begin, since = time.monotonic(), time.time()
+    stale, written = boot_a_stale_machine_first(site)
+
+    def refuses():
+        check(not ask_redis("PING"), "a Redis answers at the floating address")
+        return has_refused(stale, since)
+    wait(refuses, "the stale machine leads, and refuses to start", 90)
+    check(not is_primary(stale), "the stale copy stays a replica")
+    for host in site.others(stale):
+        host.type("systemctl enable --now redis-server")
+    figures = keeps(site, written, begin)
+    replicate(site)
+    return figures
+
+
+def a_person_overrides_the_refusal(site):
+    """Both replicas fall behind, one further than the other, and then the primary is lost."""
+    replicate(site)
+    leader = site.leader()
+    worse, better = site.others(leader)
+    worse.type("systemctl stop redis-server")
+    fall_behind(site, 4)
+    written = replicate(site, [leader, better])
+    better.type("systemctl stop redis-server")
+    fall_behind(site, 3)
+    begin, since = time.monotonic(), time.time()
+    site.cut_power(leader)
+    for host in (worse, better):
+        host.type("systemctl start redis-server")
+    wait(lambda: has_refused(worse, since) and has_refused(better, since), "both machines refuse", 90)
+    check(not ask_redis("PING"), "the service stays down")
+    highest = max(int(re.search(r"its counter is (\d+)", site.type(host, OVERRIDE, "journalctl"))[1])
+                  for host in (worse, better))
+    [command] = site.manual.commands(OVERRIDE, "raftctl put")
+    worse.type(re.sub(r"\d+$", f"{highest} --timeout 30s", command))
+    return keeps(site, written, begin)
+
+
+STEPS = [set_up_dnsmasq, leases_survive_a_failover, leases_survive_a_power_cut_of_all, set_up_redis,
+         redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off,
+         redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]
+
+if __name__ == "__main__":
+    sys.exit(run_steps(Data, STEPS))
