@@ -262,6 +262,8 @@ struct PeerDirectory: Hashable, Sendable {
         return usual
     }
 
+    var hasPeerWithoutAddress: Bool { entries.contains(where: \.endpoints.isEmpty) }
+
     /// Returns the peer that has exactly this address and port, or `nil` if there is none.
     func peer(at address: SocketAddress) -> NodeID? {
         let index = entries.indices.first {

@@ -15,9 +15,31 @@ extension RaftServer {
         } catch {
             checkForClusterNameMismatch(datagram, &step)
             checkForForeignPeer(datagram, error, &step)
-            countDrop(error, from: datagram.source, at: step.now)
+            if [.unauthenticated, .stranger].contains(error), isFromUnresolvedPeer(datagram, &step)
+            {
+                counters.dropped[.stranger, default: 0] += 1
+            } else {
+                countDrop(error, from: datagram.source, at: step.now)
+            }
             return nil
         }
+    }
+
+    /// Returns whether a datagram comes from a peer whose host name has not given an address yet.
+    ///
+    /// Suppose that db3 starts with an empty disk, and that a heartbeat of db1 arrives before the
+    /// lookup of db1 has ended. db3 has to drop the heartbeat, but nobody has done anything wrong.
+    /// With keys, the signature must show that it is no forgery.
+    private func isFromUnresolvedPeer(_ datagram: IncomingDatagram, _ step: inout ServerStep)
+        -> Bool
+    {
+        guard peers.hasPeerWithoutAddress, peers.peer(at: datagram.source) == nil,
+            let (from, to) = (try? codec.decode(datagram.bytes))?.route, to == node.id,
+            peers[from]?.endpoints.isEmpty == true
+        else { return false }
+        guard let authenticator = authentication.authenticator else { return true }
+        return authenticator.makeSession(withForeignPeer: from.number, using: &step.secrets)
+            .hasValidSignature(datagram.bytes)
     }
 
     mutating func countDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
@@ -307,4 +329,14 @@ struct DatagramRateLimiter: Hashable, Sendable {
 
     /// Refunds the token for a datagram whose sender turned out to be trusted.
     mutating func refundToken() { tokens = min(Self.burst, tokens + 1) }
+}
+
+extension Datagram {
+    /// The sender and the receiver, or `nil` if the datagram is not between two peers.
+    fileprivate var route: (from: NodeID, to: NodeID)? {
+        switch self {
+        case .peer(let from, let to, _, _, _), .record(_, let from, let to, _): (from, to)
+        case .query, .reply: nil
+        }
+    }
 }

@@ -5,8 +5,8 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Replies that arrive after a peer has stopped waiting for them")
-struct LateReplyTests {
+@Suite("Genuine datagrams that arrive too early or too late are not taken for forgeries")
+struct UntimelyDatagramTests {
     private var keyed = KeyedRig()
     private var generator = SplitMix64(seed: 3)
 
@@ -19,6 +19,28 @@ struct LateReplyTests {
         #expect(keyed.rig.dropped(.unauthenticated) == "0")
         #expect(keyed.rig.dropped(.unasked) == "1")
         #expect(warnings() == [])
+    }
+
+    @Test(
+        "a heartbeat that arrives before its sender's name is resolved is reported only if it is forged",
+        arguments: [true, false], [true, false])
+    mutating func heartbeatBeforeLookup(hasKeys: Bool, isForged: Bool) throws {
+        let peers = (UInt64(1)...3).map {
+            ClusterFile.Peer(id: NodeID($0), address: "db\($0):7001", endpoint: nil)
+        }
+        keyed.rig = Rig(
+            Rig.settings(peers: peers, keys: hasKeys ? KeySettings(.test(1)) : nil),
+            restoring: .empty)
+        keyed.restart(2, ring: .test(isForged ? 2 : 1))
+        // Without keys, only the resolved address tells a forgery.
+        if isForged, !hasKeys { keyed.rig.take(.resolved(NodeID(2), [Rig.endpoint(8)])) }
+        if hasKeys {
+            keyed.deliver(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), from: 2)
+        } else {
+            keyed.rig.heartbeat(from: 2)
+        }
+        #expect(keyed.rig.dropped(hasKeys && isForged ? .unauthenticated : .stranger) == "1")
+        #expect(warnings().contains { $0.hasPrefix("refused 1 datagram") } == isForged)
     }
 
     @Test("a reply from a peer that was frozen for ten seconds causes no warning")
