@@ -9,8 +9,11 @@ usage: walk.py BIN DEB...    (as for start.py)
 Skipped, with a message, if such machines cannot be made.
 """
 
+import collections
 import json
+import re
 import sys
+import time
 
 from hosts import Manual, read, run_steps
 from moves import MOVE
@@ -21,6 +24,13 @@ CONFIG = "/etc/raft/web.json"
 KEYS = "/etc/raft/web.key"
 NGINX = "/etc/nginx/nginx.conf"
 BY_HAND = "Write the files by hand"
+DEPLOY = "Deploy a new version"
+
+# Without its start page, nginx runs but answers the health check with 403.
+BREAK_THE_PAGE = "mv /var/www/html/index.nginx-debian.html /root"
+REPAIR_THE_PAGE = "mv /root/index.nginx-debian.html /var/www/html"
+# A restart makes the peer forget the failure, for which `wait --ready` would wait 10 s.
+FORGET_THE_FAILURE = "systemctl restart raftd@web && raftctl members --wait"
 
 # start.py waits for the default timing.
 QUICKLY = " --election-timeout 700ms"
@@ -75,6 +85,16 @@ class Walk(Start):
         leader = self.leader()
         for host in sorted(self.hosts, key=lambda host: host is leader):
             self.type(host, section)
+
+    def starts(self):
+        """Counts how often nginx has started on each machine."""
+        return collections.Counter(
+            {host.name: host.type("journalctl --sync; journalctl -u nginx").count("Started ") for host in self.hosts})
+
+    def drain_line(self, monitor):
+        """Returns the command with which the manual tries a new version, with another number of seconds to watch."""
+        [line] = self.manual.commands(DEPLOY, "--monitor")
+        return re.sub(r"--monitor \S+", f"--monitor {monitor}s", line)
 
     def has_members(self, names):
         said = self.first.type("raftctl members --wait")
@@ -169,27 +189,83 @@ def rehearse(walk):
     check(walk.settles() is leader, "the service is back")
 
 
+def deploy_a_version_with_errors(walk):
+    leader, trial = walk.host("db2"), walk.host("db1")
+    walk.lead_on(leader)
+    trial.type(BREAK_THE_PAGE)
+    before = walk.starts()
+    [line] = walk.manual.commands(DEPLOY, "--monitor")
+    walk.manual.compare("If the new version fails", leader.type(line, status=1))
+    is_rolled_back(walk, before)
+    check("db3" not in walk.starts() - before, "no other follower gets a try")
+    # db3 still has the old version, and could take over.
+    leader.type("raftctl --timeout 30s check")
+    trial.type(f"{REPAIR_THE_PAGE} && {FORGET_THE_FAILURE}")
+
+
+def deploy_a_version_that_fails_later(walk):
+    leader, trial = walk.host("db2"), walk.host("db1")
+    walk.lead_on(leader)
+    before = walk.starts()
+    # The failure ends the command, so the long time costs nothing, and a busy machine cannot miss it.
+    line = walk.drain_line(monitor=100)
+    leader.begin(line)
+    leader.read_until("is proven on db1", line)
+    trial.type(BREAK_THE_PAGE)
+    leader.result(line, status=1)
+    is_rolled_back(walk, before)
+    trial.type(f"{REPAIR_THE_PAGE} && {FORGET_THE_FAILURE}")
+
+
+def is_rolled_back(walk, before):
+    """Checks that db1 has had one try, and that db2 serves again and is not drained."""
+    walk.client.hears(lambda name: name == "db2", "the old version runs again")
+    starts = walk.starts() - before
+    check(starts["db1"] == 1, f"the starts of nginx: {starts}")
+    said = walk.first.enter("raftctl", "--timeout", "30s", "check").stdout
+    check("drained" not in said, said)
+
+
+def deploy_and_go_back(walk):
+    leader = walk.host("db2")
+    walk.lead_on(leader)
+    leader.type(walk.drain_line(monitor=1))
+    walk.type(leader, DEPLOY, "transfer")
+    check(walk.settles() is leader, "the old version runs again")
+
+
 def deploy(walk):
-    former, _ = walk.moves(lambda leader: walk.type(leader, "Deploy a new version", "raftctl drain"))
-    walk.type(former, "Deploy a new version", "raftctl undrain")
+    leader, seconds = walk.host("db2"), 5
+    walk.lead_on(leader)
+    before, began = walk.starts(), time.monotonic()
+    walk.manual.compare_output(DEPLOY, leader.type(walk.drain_line(monitor=seconds)), "--monitor")
+    check(time.monotonic() - began > seconds, "the drain watches the new version")
+    walk.type(leader, DEPLOY, "--ready")
+    check(walk.settles().name == "db1" and walk.starts() - before == {"db1": 1}, "the service moves once, to db1")
+
+
+def migrate(walk):
     leader = walk.settles()
     leader.write("/usr/local/bin/migrate", "#!/bin/sh\nsleep 0.5; ! systemctl is-active nginx\n", 0o755)
     walk.type(leader, "Stop the service for a migration")
     check(walk.settles() is leader, "the leader stays")
 
 
-def deploy_a_broken_version(walk):
+def drain_to_broken_followers(walk):
     leader = walk.settles()
     followers = [host for host in walk.hosts if host is not leader]
     good = leader.read(NGINX)
     for host in followers:
         host.write(NGINX, good + "nonsense\n")
-    walk.manual.compare("If the new version fails", leader.type("raftctl drain", status=1))
+    said = leader.type("raftctl drain", status=1)
+    check(f"the drain of {leader.name} was undone" in said, said)
     walk.client.hears(lambda name: name == leader.name, "the old version runs again")
+    # Right after a failure, the check fails for other reasons too, so this waits for the finding.
+    walk.prints(leader, "raftctl check", "no other machine can take over")
+    leader.type("raftctl --timeout 30s check", status=1)
     for host in followers:
         host.write(NGINX, good)
-        # A restart makes the peer forget the failure, for which `wait --ready` would wait 10 s.
-        host.type("systemctl restart raftd@web && raftctl members --wait")
+        host.type(FORGET_THE_FAILURE)
 
 
 def edit_the_file(walk):
@@ -239,10 +315,8 @@ def both_are_back(walk):
 
 
 def the_plain_service(walk):
-    def starts():
-        return sum(host.type("journalctl --sync; journalctl -u nginx").count("Started ") for host in walk.hosts)
     walk.lead_on(walk.first)
-    before = starts()
+    before = walk.starts().total()
     section = "Go back to the plain service"
     walk.roll_out(section)
     walk.type(walk.first, section, "ssh")
@@ -254,7 +328,7 @@ def the_plain_service(walk):
     walk.manual.compare(section, said, "enabled and started")
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
-    check(starts() == before + 1, f"nginx restarts once: {said}")
+    check(walk.starts().total() == before + 1, f"nginx restarts once: {said}")
     check(not walk.watch.doubles, f"on two machines at once: {walk.watch.doubles}")
     walk.watch.hosts = []
 
@@ -307,7 +381,8 @@ def move_and_prefer_a_peer(walk):
 
 
 STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
-         three_machines, rehearse, drain, deploy, deploy_a_broken_version, edit_the_file, rotate_the_key, replace_a_disk,
+         three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
+         deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, replace_a_disk,
          two_are_down, both_are_back, the_plain_service, write_the_files, switch_keys_on_and_upgrade,
          move_and_prefer_a_peer]
 
