@@ -8,6 +8,7 @@ usage: everyday.py BIN DEB...    (as for start.py)
 Skipped, with a message, if such machines cannot be made.
 """
 
+import re
 import sys
 import time
 
@@ -36,6 +37,20 @@ class Everyday(Start):
         while samples.differences(sample, printed := host.enter("sh", "-c", script).stdout) and time.monotonic() < end:
             time.sleep(0.2)
         self.manual.compare(section, printed)
+
+    def advice(self, host, name):
+        """Waits until `check` advises the raftctl command with this name, and returns that command as it is printed."""
+        def find():
+            said = host.enter("raftctl", "--cluster", "web", "check").stdout
+            return re.search(rf"\b(raftctl {name}\b.*?)( there\b|[,;]|$)", said, re.MULTILINE)
+        return wait(find, f"check advises raftctl {name}", 60)[1]
+
+    def is_resolved(self, host, name):
+        """Waits until `check` passes, and no longer advises the raftctl command with this name."""
+        def passes():
+            done = host.enter("raftctl", "--cluster", "web", "check")
+            return done.returncode == 0 and f"raftctl {name}" not in done.stdout
+        wait(passes, f"raftctl {name} resolves the finding", 60)
 
     def invite(self, cluster):
         self.type_line(self.hosts[0], f"for m in db2 db3; do raftctl invite {cluster} | ssh $m raftctl join; done")
@@ -123,8 +138,29 @@ def add_a_cluster_with_a_witness(site):
     site.prints(first, "raftctl state --all", "witness")
 
 
+def follow_advice_with_two_clusters(site):
+    """A command that lacked `--cluster` would be refused, because each machine now has the clusters web and jobs."""
+    leader = site.host(f"db{site.hosts[0].type('raftctl --cluster web wait --ready').split()[0]}")
+    follower, observer = [host for host in site.hosts if host is not leader]
+
+    follower.type("raftctl --cluster web drain")
+    observer.type(site.advice(observer, "undrain"))
+    site.is_resolved(observer, "undrain")
+
+    leader.type("raftctl --cluster web pause")
+    leader.type(site.advice(observer, "resume"))
+    site.is_resolved(observer, "resume")
+
+    follower.write("/etc/nginx/conf.d/new.conf", "nonsense\n")
+    leader.type(f"raftctl --cluster web drain --to {follower.name}", status=1)
+    follower.type("rm /etc/nginx/conf.d/new.conf")
+    observer.confirm(site.advice(observer, "rehearse"))
+    site.is_resolved(observer, "rehearse")
+
+
 STEPS = [create_the_cluster, restart_on_a_follower, restore_a_lost_gate, work_on_the_unit,
-         run_certbot_on_the_leader_only, try_a_version_on_a_follower, crash_in_a_loop, add_a_cluster_with_a_witness]
+         run_certbot_on_the_leader_only, try_a_version_on_a_follower, crash_in_a_loop, add_a_cluster_with_a_witness,
+         follow_advice_with_two_clusters]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Everyday, STEPS))
