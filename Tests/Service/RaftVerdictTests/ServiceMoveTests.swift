@@ -349,6 +349,20 @@ struct ServiceMoveTests {
         #expect(!stage.isDrained)
     }
 
+    @Test(
+        "after the loss of the watched machine, the service returns even if a third has proven it")
+    func provenElsewhere() throws {
+        var stage = try monitoredDrain(hasTarget: true)
+        stage.view.peers[1].status = .unreachable(.noAnswer)
+        stage.requests = []
+        stage.run(for: 2.5)
+        stage.start(on: 3)
+        stage.prove(on: 3)
+        stage.run(for: 1)
+        #expect(stage.outcome == nil)
+        #expect(Set(stage.requests) == [.undrain, .transfer(to: NodeID(1))])
+    }
+
     @Test("a signal during --monitor lifts the drain, and leaves the service where it works")
     func signalWhileMonitoring() throws {
         var stage = try monitoredDrain(hasTarget: true)

@@ -111,6 +111,9 @@ extension Command {
             // The peer may have become leader since it reported its state.
             if reply.leader != id {
                 let machines = MachineNames(client.configuration)
+                if context.arguments.has(.monitor) {
+                    context.console.printNotice("nothing moves, so there is nothing to monitor")
+                }
                 return context.printOutcomeAndLeader(
                     "\(machines.namesJoinedByAnd([id])) is drained", reply, machines)
             }

@@ -104,12 +104,16 @@ struct MoveDriver {
         }
         if !wasWorking, let requestTime { duration = .now - requestTime }
         wasWorking = false
+        if let peer = move.watchedPeer, view.report(of: peer) == nil {
+            lastProblem = "\(view.machines.namesJoinedByAnd([peer])) has stopped answering"
+            return
+        }
         guard let leader = view.leaderReport?.id else {
             lastProblem = "there is \(view.verdict)"
             return
         }
         let name = view.machines.namesJoinedByAnd([leader])
-        if case .monitoring(let host) = move.phase, host != leader {
+        if let host = move.watchedPeer, host != leader {
             lastProblem = "\(name) leads instead of \(view.machines.namesJoinedByAnd([host]))"
         } else if !move.goal.accepts(leader) {
             lastProblem = "\(name) leads instead"

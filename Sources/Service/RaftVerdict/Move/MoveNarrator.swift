@@ -42,7 +42,7 @@ package struct MoveNarrator {
             return "the health check is failing on \(name)"
         case .monitoring(leader.id) where view.provenLeader != nil:
             return move.monitoringTime.map {
-                "\(subject) is proven on \(name); watching it for \($0.inWords) in all"
+                "\(subject) is proven on \(name); watching it for \($0.inWords)"
             }
         default: return nil
         }

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftClient
 internal import RaftWire
 
@@ -9,6 +9,16 @@ extension ServiceMove {
 
     /// How often the peer that is being tried or watched is asked not to hand over to a preferred peer.
     private static let stayInterval = Duration.seconds(2)
+
+    /// The peer whose loss would undo the drain at present, if there is one.
+    package var watchedPeer: NodeID? {
+        switch (phase, goal) {
+        case (.draining(let host), _), (.monitoring(let host), _),
+            (.proving, .drainTo(let host, _)):
+            host
+        default: nil
+        }
+    }
 
     mutating func drainAfterProof(on host: NodeID, _ view: ClusterView, at now: Instant)
         -> Decision
@@ -30,7 +40,7 @@ extension ServiceMove {
         }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard now >= phaseStart + (monitoringTime ?? .zero) else {
-            return keepService(on: host, at: now)
+            return keepService(on: host, view, at: now)
         }
         if view.provenLeader == host { return finish(.proven) }
         // The guard decides a failing check within its own limits, however long those are.
@@ -39,12 +49,14 @@ extension ServiceMove {
             [.failingCheck, .stopping].contains(report?.command?.state)
             && report?.isPaused == false && report?.command?.health.blocker != .stuck
         let mayWait = isUndecided || proofDeadline.allowsWaiting(after: view, at: now)
-        return mayWait ? keepService(on: host, at: now) : giveUp(.timedOut)
+        return mayWait ? keepService(on: host, view, at: now) : giveUp(.timedOut)
     }
 
     /// Waits, and meanwhile keeps asking `host` not to hand over to a preferred peer.
-    mutating func keepService(on host: NodeID, at now: Instant) -> Decision {
-        guard now >= nextStayRequest else { return .act(.wait) }
+    ///
+    /// A silent host is not asked, because the wait for its reply would delay the next view.
+    mutating func keepService(on host: NodeID, _ view: ClusterView, at now: Instant) -> Decision {
+        guard now >= nextStayRequest, view.report(of: host) != nil else { return .act(.wait) }
         nextStayRequest = now + Self.stayInterval
         return .act(.send(.stay(on: host), to: host))
     }

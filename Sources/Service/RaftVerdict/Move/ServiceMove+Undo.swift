@@ -30,6 +30,14 @@ extension ServiceMove {
         }
     }
 
+    /// Returns whether a proven run on a third machine is not good enough.
+    ///
+    /// That machine may have the same version, which `--monitor` has seen go bad after its proof.
+    private func insistsOnReturn(after ending: MoveOutcome.Ending) -> Bool {
+        goal.isDrain && (goal.target != nil || monitoringTime != nil)
+            && [.failed, .displaced].contains(ending)
+    }
+
     /// Transfers the leadership back to `origin`, and waits until the service is proven again.
     mutating func bringBack(
         to origin: NodeID, _ outcome: MoveOutcome, _ view: ClusterView, at now: Instant
@@ -41,7 +49,10 @@ extension ServiceMove {
         let sparesRun =
             outcome.ending == .timedOut && goal.target == nil
             && isStartingAtDestination(view)
-        guard outcome.restoredOn == nil, !hasFailedAtOrigin, !sparesRun,
+        let isRestored =
+            outcome.restoredOn.map { $0 == origin || !insistsOnReturn(after: outcome.ending) }
+            ?? false
+        guard !isRestored, !hasFailedAtOrigin, !sparesRun,
             proofDeadline.allowsWaiting(after: view, at: now)
         else { return .enter(.finished(outcome)) }
         let isOriginWarming = view.report(of: origin)?.command?.health.takeover == .warming

@@ -331,9 +331,7 @@ extension ServiceMove {
             return monitoringTime == nil ? finish(.proven) : .enter(.monitoring(leader))
         }
         if hasFailedTooOften(view, at: now) { return giveUp(.failed) }
-        if case .drainTo(let target, _) = goal, view.isLed(byOtherThan: target) {
-            return giveUp(.displaced)
-        }
+        if let watchedPeer, view.isLed(byOtherThan: watchedPeer) { return giveUp(.displaced) }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard proofDeadline.allowsWaiting(after: view, at: now) else {
             if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
@@ -347,11 +345,11 @@ extension ServiceMove {
                 && isStartingAtDestination(view)
             return mayGoOn ? finish(.starting) : giveUp(.timedOut)
         }
-        if let target = goal.target { return keepService(on: target, at: now) }
+        if let target = goal.target { return keepService(on: target, view, at: now) }
         guard monitoringTime != nil, let leader = view.leaderReport?.id, goal.accepts(leader) else {
             return .act(.wait)
         }
-        return keepService(on: leader, at: now)
+        return keepService(on: leader, view, at: now)
     }
 
     private func hasFailedTooOften(_ view: ClusterView, at now: Instant) -> Bool {
