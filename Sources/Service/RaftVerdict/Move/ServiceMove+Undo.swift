@@ -32,7 +32,8 @@ extension ServiceMove {
 
     /// Returns whether a proven run on a third machine is not good enough.
     ///
-    /// That machine may have the same version, which `--monitor` has seen go bad after its proof.
+    /// `--to` promises that the service comes back. With `--monitor`, suppose that a version goes
+    /// bad on peer 2 after its proof. Peer 3 may have the same version, so a proof there means little.
     private func insistsOnReturn(after ending: MoveOutcome.Ending) -> Bool {
         goal.isDrain && (goal.target != nil || monitoringTime != nil)
             && [.failed, .displaced].contains(ending)
