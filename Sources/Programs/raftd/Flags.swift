@@ -88,6 +88,24 @@ let syntax = ProgramSyntax(
             + "environment has RAFT_CLUSTER, RAFT_ID, RAFT_LEADER_ADDRESS, RAFT_TERM and "
             + "RAFT_SOCKET. RAFT_TERM is a fencing token, which grows with each new leader. "
             + "RAFT_SOCKET leads to a small key-value store that the peers replicate"),
+    helpGroups: [
+        .init(
+            "Run a peer",
+            flags: [
+                .configuration, .id, .directory, .listen, .keyFile, .watchConfiguration, .logLevel,
+                .logFormat, .onChange, .check,
+            ]),
+        .init(
+            "Run a service on the leader", withTrailingArguments: true,
+            flags: [.unit, .floatingAddress, .standby, .onExit]),
+        .init("Stop the service", flags: [.grace, .stopSignal, .stopMainFirst, .cleanup]),
+        .init(
+            "Check the service's health",
+            flags: [
+                .checkCommand, .checkOn, .checkInterval, .checkTimeout, .checkFailures, .checkGrace,
+            ]),
+        .init("Other options", flags: [.help, .version]),
+    ],
     sections: [
         .init(
             "Times",

@@ -29,21 +29,20 @@ extension ProgramSyntax {
 
     /// The text that `--help` prints for the whole program.
     var helpText: String {
-        let names =
-            commands.isEmpty ? [] : [Self.formatTwoColumns(commands.map { ($0.name, $0.summary) })]
+        let commandRows = commands.map {
+            HelpRow(name: $0.name, synopsis: $0.name, summary: $0.summary)
+        }
+        let flagRows = Self.rows(of: flagsInHelp(of: nil), trailingArguments)
         let parts =
-            [usage(), explanation.reflowed] + names + [
-                Self.formatFlags(flagsInHelp(of: nil), trailingArguments)
-            ]
+            [usage(), explanation.reflowed] + formatGroups(commandRows) + formatGroups(flagRows)
             + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.formatExamples(examples)]
         return ([introduction].compactMap(\.self) + parts).joined(separator: "\n\n") + "\n"
     }
 
     /// Returns the text that `--help` prints for a subcommand.
     func helpText(_ command: CommandSyntax) -> String {
-        let flags =
-            command.shownFlags.isEmpty
-            ? [] : [Self.formatFlags(command.shownFlags, command.trailingArguments)]
+        let rows = Self.rows(of: command.shownFlags, command.trailingArguments)
+        let flags = command.shownFlags.isEmpty ? [] : [Self.formatColumns(rows, alignedWith: rows)]
         let parts =
             [usage(command.name), command.explanation.reflowed] + flags
             + [Self.formatExamples(command.examples)]
@@ -55,23 +54,43 @@ extension ProgramSyntax {
             + lines.map { "  \($0)" }.joined(separator: "\n")
     }
 
-    private static func formatFlags(_ flags: [Flag], _ rest: HelpSection? = nil) -> String {
-        formatTwoColumns(
-            flags.map { ($0.synopsis, $0.summary) }
-                + (rest.map { [("-- \($0.title)", $0.text)] } ?? []))
+    /// A command or a flag in one of the help's lists.
+    private struct HelpRow {
+        let name: String
+        let synopsis: String
+        let summary: String
     }
 
-    /// Formats names and their descriptions as two columns, and wraps the descriptions.
+    private static func rows(of flags: [Flag], _ rest: HelpSection?) -> [HelpRow] {
+        flags.map { HelpRow(name: $0.name, synopsis: $0.synopsis, summary: $0.summary) }
+            + (rest.map { [HelpRow(name: "--", synopsis: "-- \($0.title)", summary: $0.text)] }
+                ?? [])
+    }
+
+    /// Returns a paragraph for the rows without a group, and one for each group that has rows.
+    private func formatGroups(_ rows: [HelpRow]) -> [String] {
+        let groupedNames = helpGroups.flatMap(\.names)
+        let ungrouped = rows.filter { !groupedNames.contains($0.name) }
+        var paragraphs = ungrouped.isEmpty ? [] : [Self.formatColumns(ungrouped, alignedWith: rows)]
+        for group in helpGroups {
+            let members = group.names.compactMap { name in rows.first { $0.name == name } }
+            guard !members.isEmpty else { continue }
+            paragraphs.append("\(group.title):\n" + Self.formatColumns(members, alignedWith: rows))
+        }
+        return paragraphs
+    }
+
+    /// Formats rows as two columns, and wraps their summaries.
     ///
-    /// A name that is too wide for the first column gets a line of its own.
-    private static func formatTwoColumns(_ pairs: [(String, String)]) -> String {
-        let width = min(pairs.map(\.0.count).max() ?? 0, 24)
+    /// A synopsis that is too wide for the first column gets a line of its own.
+    private static func formatColumns(_ rows: [HelpRow], alignedWith all: [HelpRow]) -> String {
+        let width = min(all.map(\.synopsis.count).max() ?? 0, 24)
         let margin = String(repeating: " ", count: width + 4)
-        return pairs.map { name, text in
-            let body = text.wrappedLines(width: helpWidth - width - 4).joined(
-                separator: "\n" + margin)
-            guard name.count <= width else { return "  \(name)\n\(margin)\(body)" }
-            return "  \(name.padded(to: -width))  \(body)"
+        return rows.map { row in
+            let lines = row.summary.wrappedLines(width: helpWidth - width - 4)
+            let body = lines.joined(separator: "\n" + margin)
+            guard row.synopsis.count <= width else { return "  \(row.synopsis)\n\(margin)\(body)" }
+            return "  \(row.synopsis.padded(to: -width))  \(body)"
         }.joined(separator: "\n")
     }
 }

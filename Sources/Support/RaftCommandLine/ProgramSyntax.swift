@@ -24,6 +24,24 @@ package struct ProgramSyntax: Sendable {
         }
     }
 
+    /// A heading in the program's `--help`, and the commands or flags that are listed under it.
+    package struct HelpGroup: Sendable {
+        let title: String
+
+        /// The names of the commands or flags, where `--` stands for the trailing arguments.
+        let names: [String]
+
+        package init(_ title: String, commands: [CommandSyntax]) {
+            self.title = title
+            names = commands.map(\.name)
+        }
+
+        package init(_ title: String, withTrailingArguments: Bool = false, flags: [Flag]) {
+            self.title = title
+            names = (withTrailingArguments ? ["--"] : []) + flags.map(\.name)
+        }
+    }
+
     package let name: String
 
     /// The program's purpose in a few words, for the title of the manual page.
@@ -56,6 +74,11 @@ package struct ProgramSyntax: Sendable {
     /// The value is `nil` if the program does not accept a command to run.
     let trailingArguments: HelpSection?
 
+    /// The headings in the lists of commands and flags.
+    ///
+    /// A command or flag that is in no group is listed before the groups, without a heading.
+    let helpGroups: [HelpGroup]
+
     let sections: [HelpSection]
 
     /// Additional sections that appear only in the manual page.
@@ -74,8 +97,8 @@ package struct ProgramSyntax: Sendable {
         flags: [Flag], withoutCommand flagsWithoutCommand: [Flag] = [],
         commands: [CommandSyntax] = [],
         suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
-        trailingArguments: HelpSection? = nil, sections: [HelpSection], examples: [String],
-        manualSection: Int = 1,
+        trailingArguments: HelpSection? = nil, helpGroups: [HelpGroup] = [],
+        sections: [HelpSection], examples: [String], manualSection: Int = 1,
         referenceSections: [HelpSection] = []
     ) {
         self.name = name
@@ -88,6 +111,7 @@ package struct ProgramSyntax: Sendable {
         self.suggestedCommands = suggestedCommands
         self.needsCommand = needsCommand
         self.trailingArguments = trailingArguments
+        self.helpGroups = helpGroups
         self.sections = sections
         self.referenceSections = referenceSections
         self.examples = examples

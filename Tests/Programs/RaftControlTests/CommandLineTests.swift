@@ -133,6 +133,15 @@ struct CommandLineTests {
         #expect(!all.split(separator: "\n").contains { $0.count > 80 })
     }
 
+    @Test("the general help begins with the commands that look at a cluster")
+    func helpHeadings() throws {
+        guard case .print(let text) = try Raftctl.syntax.parse(["--help"]) else {
+            Issue.record("--help prints something")
+            return
+        }
+        #expect(text.contains("help COMMAND.\n\nLook at a cluster:\n  state "))
+    }
+
     @Test(
         "serve --host rejects anything but one plain host name, such as a wildcard, a list or a port",
         arguments: ["*.example.com", "*", "a.example,b.example", "a.example:80", "a b", "münchen"])

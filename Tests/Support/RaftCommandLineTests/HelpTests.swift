@@ -39,6 +39,36 @@ struct HelpTests {
         #expect(try text(["-h"]) == text(["help"]))
     }
 
+    @Test("groups get headings and share their columns, and a flag without a group stays listed")
+    func groups() throws {
+        let syntax = ProgramSyntax(
+            "daemon", "run", explanation: "Runs.",
+            flags: [Example.file, Example.count, Example.quiet, Example.worker],
+            trailingArguments: .init("COMMAND", "run this"),
+            helpGroups: [
+                .init("Work", withTrailingArguments: true, flags: [Example.count, Example.file]),
+                .init("Hidden", flags: [Example.worker]),
+                .init("Other", flags: [.help, .version]),
+            ], sections: [], examples: ["daemon"])
+        let expected = """
+            Runs.
+
+              --quiet      print nothing
+
+            Work:
+              -- COMMAND   run this
+              --count N    how many
+              --file FILE  the file
+
+            Other:
+              --help       print this help
+              --version    print the version
+
+            Example:
+            """
+        #expect(try text(["--help"], syntax).contains(expected))
+    }
+
     @Test("the help for a command lists its flags, and is the same for each way of requesting it")
     func command() throws {
         let expected = """

@@ -26,17 +26,27 @@ internal import RaftStore
 /// A command reports a failure by throwing. ``run(_:)`` prints the error, and maps it to an exit
 /// status.
 package enum Raftctl {
-    /// All commands, in the order in which the help lists them.
+    /// All commands, under the headings with which the help lists them.
     ///
     /// To add a command, declare it in a new file in `Commands`, and list it here.
-    static let commands: [Command] =
-        [.initialize, .invite, .join, .update, .leave]
-        + [
-            .state, .leader, .wait, .transfer, .drain, .undrain, .rehearse, .members, .recover,
-            .vouch,
-        ]
-        + [.pause, .resume, .watch, .history, .metrics] + storeCommands
-        + [.lead, .check, .serve, .keygen, .completions]
+    private static let commandGroups: [(title: String, commands: [Command])] = [
+        (
+            "Look at a cluster",
+            [.state, .leader, .wait, .watch, .history, .check, .metrics, .serve]
+        ),
+        (
+            "Move the leader, or pause its service",
+            [.transfer, .drain, .undrain, .rehearse, .pause, .resume]
+        ),
+        ("Set up machines", [.initialize, .invite, .join, .update, .members, .leave, .keygen]),
+        ("Recover from lost machines or disks", [.recover, .vouch]),
+        ("Use the store", storeCommands),
+        ("Other commands", [.lead, .completions]),
+    ]
+
+    static let commands: [Command] = commandGroups.flatMap(\.commands)
+
+    private static let globalFlags: [Flag] = [.configuration, .cluster, .keyFile, .timeout, .json]
 
     /// The commands that access the store, which also print their errors as JSON if `--json` is
     /// given.
@@ -115,10 +125,12 @@ package enum Raftctl {
         explanation:
             "Sets up, inspects and controls a Raft cluster. Options may come before or after the "
             + "command. For the details of a command, run raftctl help COMMAND.",
-        flags: [.configuration, .cluster, .keyFile, .timeout, .json],
+        flags: globalFlags,
         commands: commands.map(\.syntax),
         suggestedCommands: ["status": "state"],
         needsCommand: true,
+        helpGroups: commandGroups.map { .init($0.title, commands: $0.commands.map(\.syntax)) }
+            + [.init("Options", flags: globalFlags + [.help, .version])],
         sections: [
             .init(
                 "Configuration",

@@ -10,6 +10,13 @@ extension RealProcesses {
 
         init() throws { directory = try TemporaryDirectory() }
 
+        @Test("raftd --help lists each option under a heading, beginning with those of a peer")
+        func helpHeadings() throws {
+            let help = try CompletedProgram(raftd, ["--help"]).output
+            #expect(help.contains(".\n\nRun a peer:\n  --config FILE "))
+            #expect(!help.contains("\n\n  --"))
+        }
+
         @Test(
             "raftd --help and --version print to standard output, in at most 80 columns",
             arguments: ["--help", "--version"])
