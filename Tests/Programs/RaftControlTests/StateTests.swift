@@ -37,7 +37,7 @@ struct StateTests {
              2  127.0.0.1:7002  leader      14       2     2  held    0/0       0
              3  127.0.0.1:7003  unreachable
 
-            elected because the leader's process died
+            peer 2 was elected because the previous leader's process died
             ✗ peer 3 does not answer (connection refused): start raftd again
             peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer
             """

@@ -203,6 +203,38 @@ struct StateWordingTests {
         #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)
     }
 
+    @Test(
+        "under a healthy table, the cause of the election is not said of the present leader",
+        arguments: ElectionCause.allCases, [false, true])
+    func previousLeader(cause: ElectionCause, hasGivenWay: Bool) throws {
+        let lines = try view([.leads(4), .follows(1, 4), .follows(1, 4)]).withModifiedReports {
+            $0.cause = cause.rawValue
+            $0.hasLeaderGivenWay = hasGivenWay
+        }.tableLines(plain)
+        #expect(count("peer 1 was elected because ", in: lines) == 1)
+        #expect(count("the leader", in: lines) == 0)
+    }
+
+    @Test("the column WHY does not say the cause of the election of the present leader either")
+    func previousLeaderInColumn() throws {
+        let lines = try view([.leads(4), .follows(1, 4), .follows(nil, 3)]).withModifiedReports {
+            $0.cause = $0.leader == nil ? "lostQuorum" : "silent"
+        }.tableLines(plain)
+        #expect(lines[1].hasSuffix("the previous leader stopped answering"))
+        #expect(lines[3].hasSuffix("no majority answered the leader"))
+    }
+
+    @Test("a row names no leader once its peer has given up on it", arguments: [false, true])
+    func lostLeader(isOlderRelease: Bool) throws {
+        let lines = try view([.refuses, .follows(1, 4), .refuses]).withModifiedReports {
+            $0.cause = "silent"
+            $0.hasLostLeader = !isOlderRelease
+            $0.silentMembers = isOlderRelease ? [NodeID(1)] : []
+        }.tableLines(plain)
+        #expect(lines[2] == " 2  127.0.0.1:7002  follower     4       -     1  -")
+        #expect(count("without a leader because", in: lines) == 0)
+    }
+
     @Test("a table wraps a column that has 20 characters of room, and moves a narrower one down")
     func wrappedColumn() {
         let table = Table(

@@ -257,6 +257,7 @@ extension RaftServer {
             mayVote: node.hasFullVote, configuration: advertisedConfiguration,
             key: authentication.signingKey.map { "\($0)" })
         report.hasLeaderGivenWay = node.hasLeaderGivenWay
+        report.hasLostLeader = node.leader != nil && !node.isLeader && !node.isLeaderAlive(at: now)
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
@@ -303,9 +304,10 @@ extension StateReport {
     /// The steps that shorten a state report until it fits into the reply, in the order in which
     /// they are applied.
     ///
-    /// The first four only shorten a text or drop hints, which cannot mislead a client. From the
-    /// fifth step on, the report is marked with `isShortened`.
+    /// The first five only shorten a text or drop hints, which cannot mislead a client. From the
+    /// sixth step on, the report is marked with `isShortened`.
     fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
+        { $0.hasLostLeader = false },
         { $0.command?.unitFailure = nil },
         { $0.command?.unit = nil },
         { $0.reloadError = $0.reloadError?.truncated(toBytes: 120) },

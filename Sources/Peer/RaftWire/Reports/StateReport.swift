@@ -40,6 +40,13 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if the peer does not know one.
     package var leader: NodeID?
 
+    /// Whether this follower suspects its ``leader``, or has had no heartbeat from it for the
+    /// minimum election timeout.
+    ///
+    /// Without a majority no later term begins, so the follower may name that leader for ever. The
+    /// value is false if the peer runs an earlier release, or if the reply had no room for it.
+    package var hasLostLeader = false
+
     /// The peer's vote: "CandidateId that received vote in current term (or null if none)" (Figure
     /// 2 of the Raft paper).
     package var votedFor: NodeID?
@@ -301,6 +308,7 @@ extension StateReport: ReplyBody {
         reportsLeaseHeld = try fields.flagIfPresent("holdsLease")
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
+        hasLostLeader = try fields.flagIfPresent("leaderLost")
         isDrained = try fields.flagIfPresent("drained")
         isRemoved = try fields.flagIfPresent("removed")
         isPaused = try fields.flagIfPresent("paused")
@@ -346,6 +354,7 @@ extension StateReport: ReplyBody {
         try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfPresent(cause, "cause")
         fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
+        fields.writeIfSet(hasLostLeader, "leaderLost")
         try fields.writeIfPresent(lease, "lease")
         fields.writeIfSet(reportsLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")

@@ -35,29 +35,6 @@ extension ClusterView {
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(to: width)
     }
-
-    private var electionCauses: Set<String> { Set(reports.compactMap(\.cause)) }
-
-    /// A phrase that says why the leader was elected, or why there is no leader.
-    ///
-    /// It is `nil` if the peers report different causes. It is also `nil` if the reported cause
-    /// does not explain why there is no leader now, for example because it dates from an earlier
-    /// election.
-    private var sharedCauseDescription: String? {
-        guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
-        // A peer that has restarted since the election does not know that a leader gave way.
-        let description =
-            reports.first(where: \.hasLeaderGivenWay)?.causeDescription
-            ?? cause.leaderChangeCauseDescription
-        guard agreement.agreedLeader == nil else { return "elected because \(description)" }
-        // Peers that still name a lost leader report the cause of that leader's election, which is
-        // outdated.
-        guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue
-        else {
-            return nil
-        }
-        return "without a leader because \(description)"
-    }
 }
 
 /// A column in the table of `raftctl state`.
@@ -80,7 +57,7 @@ private struct StateTableColumn: Sendable {
                     ?? .init(peer.role.rawValue, peer.isLeader ? .good : .plain)
             },
             Self(title: "TERM", isNumber: true) { "\($0.term)" },
-            Self(title: "LEADER", isNumber: true) { "\($0.leader?.description ?? "-")" },
+            Self(title: "LEADER", isNumber: true) { "\($0.trustedLeader?.description ?? "-")" },
             Self(title: "VOTE", isNumber: true) { "\($0.votedFor?.description ?? "-")" },
             Self(title: "LEASE") { $0.holdsLease ? "held" : "-" },
             Self(title: "PRIORITY", isNumber: true, hasValue: { $0.priority != nil }) {

@@ -140,13 +140,6 @@ extension Table.Cell {
     }
 }
 
-extension StateReport {
-    /// A readable description of why the leader last changed, or `nil` if the peer does not know.
-    var causeDescription: String? {
-        hasLeaderGivenWay ? LeaseRelease.explanation : cause?.leaderChangeCauseDescription
-    }
-}
-
 extension String {
     /// A readable description of this one-word code for the cause of an election or a step-down.
     ///

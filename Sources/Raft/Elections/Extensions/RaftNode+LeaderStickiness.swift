@@ -23,7 +23,7 @@ extension RaftNode {
     ///
     /// A refused connection counts as a suspicion only after its grace period has ended. A leader
     /// considers itself alive if a majority has replied to it within the minimum election timeout.
-    func isLeaderAlive(at now: Instant) -> Bool {
+    package func isLeaderAlive(at now: Instant) -> Bool {
         switch role {
         case .follower(let follower):
             guard let lastContact = follower.lastContact,
