@@ -113,6 +113,7 @@ final class PlaygroundCluster {
         try forwardDatagrams()
         for peer in peers {
             if try peer.detectExit() { recordFault(of: peer) }
+            try peer.printErrors()
             if let reply = replies.last(where: { $0.report.id == peer.id }) {
                 observations[peer.id, default: Observations()].lastHeard = .now
                 // On an overloaded machine, a busy peer's replies may always be outdated.

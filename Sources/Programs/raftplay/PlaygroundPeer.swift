@@ -34,6 +34,7 @@ final class PlaygroundPeer {
     var isInMinority = false
 
     private var process: ChildProcess?
+    private let errors: PeerErrors
     private let raftd: String
     private let directory: ClusterDirectory
 
@@ -41,6 +42,7 @@ final class PlaygroundPeer {
         self.id = id
         self.raftd = raftd
         self.directory = directory
+        errors = try PeerErrors()
         relaySocket = try UDPSocket(boundTo: .anyLoopbackPort)
     }
 
@@ -57,11 +59,18 @@ final class PlaygroundPeer {
         let arguments = [
             "--config", directory.clusterFile, "--id", "\(id.number)",
             "--data-dir", directory.dataDirectory(of: id), "--listen", "\(privateAddress)",
-            "--log-level", "error",
+            "--log-level", "error", "--log-format", "json",
         ]
         // If the playground crashes, the kernel kills the peer, even a frozen one. The guard then
         // exits by itself.
-        process = try ChildProcess(LaunchConfiguration(raftd, arguments, diesWithParent: true))
+        process = try ChildProcess(
+            LaunchConfiguration(
+                raftd, arguments, standardError: errors.descriptor, diesWithParent: true))
+    }
+
+    /// Prints the errors that the process has logged since the previous call.
+    func printErrors() throws(SystemError) {
+        try errors.printWaitingLines(after: "raftplay: peer \(id.number): ")
     }
 
     /// Breaks a peer that has no fault.
