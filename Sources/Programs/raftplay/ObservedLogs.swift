@@ -37,6 +37,11 @@ struct ObservedLogs {
     /// For each term, the entry after which its leader has begun to append.
     private var termStarts: [Term: LogPosition] = [:]
 
+    /// The last entry that any peer has ever reported as committed.
+    ///
+    /// A peer forgets its commit index when it restarts, but its entries stay committed.
+    private var lastCommitted = LogPosition.zero
+
     private var contents: [(position: LogPosition, content: Content)] = []
 
     subscript(peer: NodeID) -> Summary { summaries[peer, default: Summary()] }
@@ -45,6 +50,10 @@ struct ObservedLogs {
 
     mutating func update(with report: StateReport) {
         summaries[report.id] = Summary(last: report.lastLog, commit: report.commitIndex)
+        guard report.commitIndex > lastCommitted.index,
+            let term = term(at: report.commitIndex, inLogEndingAt: report.lastLog)
+        else { return }
+        lastCommitted = LogPosition(term: term, index: report.commitIndex)
     }
 
     /// Learns what a datagram says about the log of its sender.
@@ -88,9 +97,7 @@ struct ObservedLogs {
 
     /// Returns the term of the committed entry with this index, if any peer has reported one.
     func committedTerm(at index: LogIndex) -> Term? {
-        summaries.values.first { $0.commit >= index }.flatMap {
-            term(at: index, inLogEndingAt: $0.last)
-        }
+        term(at: index, inLogEndingAt: lastCommitted)
     }
 
     func position(of content: Content) -> LogPosition? {
@@ -113,6 +120,8 @@ struct ObservedLogs {
     }
 
     /// Writes a peer's commit index and its last entries as the field `log`.
+    ///
+    /// An entry's `isCommitted` says whether any peer has reported it as committed.
     func writeLog(of peer: NodeID, to json: inout JSONWriter) {
         let summary = self[peer]
         let end = summary.last.index.number
@@ -127,6 +136,7 @@ struct ObservedLogs {
             json.writeList(of: positions, "entries") { position, json in
                 json.write(position.index.number, "index")
                 json.write(position.term.number, "term")
+                json.write(committedTerm(at: position.index) == position.term, "isCommitted")
                 switch content(at: position) {
                 case .empty: json.write(true, "isEmpty")
                 case .write(let number): json.write(number, "write")

@@ -121,7 +121,6 @@ extension Writer.Write {
         replacedOn = peers.filter {
             formerHolders.contains($0) && !holders.contains($0) && logs[$0].last > position
         }
-        // A peer forgets its commit index when it restarts, but the entry stays committed.
         if let term = logs.committedTerm(at: position.index) {
             fate = term == position.term ? .committed : .lost
         }

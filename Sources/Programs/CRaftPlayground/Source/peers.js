@@ -90,8 +90,7 @@ class PeerPanel {
 
   /** Shows the peers' logs. `replaced` is a write whose entry was replaced on some peers, or `undefined`. */
   showLogs(logs, replaced) {
-    const lastIndex = Math.max(...logs.map(({ entries }) => entries.at(-1)?.index ?? 0));
-    logs.forEach((log, peer) => this.rows[peer].log.show(log, lastIndex, replaced));
+    logs.forEach((log, peer) => this.rows[peer].log.show(log, logs, replaced));
   }
 
   /** Adjusts the buttons, which always act on the present. */

@@ -129,7 +129,7 @@ function winOf(recording, leader) {
 
 /** Returns the last refusal of a candidate with an old log, if that log has not changed since. */
 function lastingRefusal(recording) {
-  const lastIndexes = recording.logsAt(Infinity).map(({ entries }) => entries.at(-1)?.index ?? 0);
+  const lastIndexes = recording.logsAt(Infinity).map(lastIndexOf);
   return recording.datagrams.findLast(({ oldLog, to }) => oldLog?.candidate.index === lastIndexes[to]);
 }
 
