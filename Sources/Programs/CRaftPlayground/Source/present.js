@@ -9,6 +9,9 @@ const EXPLANATION_TIME = 15e6;
 /** For how long the explanation of an election is not replaced by what happens next, in microseconds. */
 const RESULT_TIME = { whileCutOff: 6e6, whenRestored: 2e6, byOwnEntry: 7e6 };
 
+/** For how long the two leaders of a split are explained, in microseconds. They overlap for only a second or two. */
+const TWO_LEADERS_TIME = 8e6;
+
 /** Returns the facts that explain the present moment best. */
 function presentFacts(recording) {
   const { latestStates: states, experiments: { split, tie } } = recording;
@@ -34,11 +37,23 @@ function lostMajorityFacts({ peers, latestStates: states, transfers }) {
   const leader = states.findIndex(({ role, process }) => role === "leader" && process === "running");
   if (leader >= 0) return { kind: "leaderWithoutMajority", peer: peers[leader], size };
   // A peer that is down may have a later term, but the others know nothing of it.
-  const term = running.every((state) => state.term === running[0].term) ? running[0].term : undefined;
-  return {
-    kind: "noMajority", size, term, reachable: Math.max(...states.map((_, peer) => reachableFrom(states, peer).length)),
-    wasRaisedByGuard: transfers.some((one) => one.says.args.leaderDead && termOf(one) + 1 === term),
+  const term = highestTerm(running);
+  const facts = {
+    size, term, reachable: Math.max(...states.map((_, peer) => reachableFrom(states, peer).length)),
+    isTermShared: running.every((state) => state.term === term),
   };
+  const candidate = states.findIndex(({ role, process }) => role === "candidate" && process === "running");
+  if (candidate < 0) return { kind: "noMajority", ...facts, wasRaisedByGuard: hasGuardStarted(term, transfers) };
+  const candidateTerm = states[candidate].term;
+  return {
+    kind: "candidateWithoutMajority", ...facts, peer: peers[candidate], term: candidateTerm,
+    wasRaisedByGuard: hasGuardStarted(candidateTerm, transfers.filter(({ to }) => to === candidate)),
+  };
+}
+
+/** Returns whether one of these TimeoutNow datagrams is a guard's order to start a term. */
+function hasGuardStarted(term, transfers) {
+  return transfers.some((one) => one.says.args.leaderDead && termOf(one) + 1 === term);
 }
 
 // Experiments ---------------------------------------------------------------------------------------------------------
@@ -71,13 +86,20 @@ function splitFacts(recording) {
   const { peers, experiments: { split: { minority, isHealed, minorityWrite, majorityWrite } } } = recording;
   const size = peers.length;
   if (isHealed) return { ...writeFacts(minorityWrite, size), isAfterHealing: true };
+  const twoLeaders = twoLeadersFacts(recording, minorityWrite.receiver);
+  if (twoLeaders) return twoLeaders;
   if (majorityWrite?.fate !== "committed") return { kind: "splitBegun", minority, minorityWrite, size };
-  const leader = peers.indexOf(majorityWrite.receiver);
-  return {
-    kind: "splitCommitted", minority, minorityWrite, majorityWrite,
-    isStillLeader: actingLeaderOf(recording.latestStates) === leader,
-    hasEmptyEntry: Boolean(emptyEntryOf(recording, leader, majorityWrite.term)),
-  };
+  return { kind: "splitCommitted", minority, minorityWrite, majorityWrite };
+}
+
+/** Returns facts if the majority has just elected a leader while `oldLeader` still led the minority. */
+function twoLeadersFacts(recording, oldLeader) {
+  const { peers, latestStates, end } = recording;
+  const win = winOf(recording, actingLeaderOf(latestStates));
+  if (!win || end - win.at > TWO_LEADERS_TIME || isSeparated(latestStates[win.peer])) return undefined;
+  const old = recording.state(peers.indexOf(oldLeader), win.index);
+  if (old.role !== "leader" || old.process !== "running") return undefined;
+  return { kind: "twoLeaders", peer: peers[win.peer], term: win.after.term, oldLeader, oldTerm: old.term };
 }
 
 function tieResultFacts({ peers, latestStates, experiments: { tie } }) {
@@ -155,10 +177,6 @@ function lastingEndings(recording) {
 
 /** Returns the facts of the empty entry with which a leader has begun its term, or `undefined` if it has none. */
 function ownEntryFacts(recording, { peer, after: { term } }) {
-  const entry = emptyEntryOf(recording, peer, term);
+  const entry = recording.logsAt(Infinity)[peer].entries.find((one) => one.isEmpty && one.term === term);
   return entry && { kind: "ownEntry", peer: recording.peers[peer], index: entry.index, term };
-}
-
-function emptyEntryOf(recording, peer, term) {
-  return recording.logsAt(Infinity)[peer].entries.find((entry) => entry.isEmpty && entry.term === term);
 }

@@ -1,9 +1,9 @@
 /* The rules that the page's sentences cite. */
 
-/** The rules, each with its source. Figure 2 is that of the Raft paper (Ongaro and Ousterhout, 2014). */
+/** The rules, each with its source. The figures are those of the Raft paper (Ongaro and Ousterhout, 2014). */
 const PLAYGROUND_RULES = {
-  randomTimeouts: "Figure 2, Leaders: repeat heartbeats “to prevent election timeouts”. §5.2: “Raft uses randomized "
-    + "election timeouts to ensure that split votes are rare”.",
+  randomTimeouts: "Raft paper, §5.2: random timeouts “ensure that split votes are rare”.",
+  electionSafety: "Figure 3, Election Safety: “at most one leader can be elected in a given term”.",
   heartbeat: "Figure 2, Leaders: send heartbeats to each server, and “repeat during idle periods to prevent election "
     + "timeouts”.",
   timeout: "Figure 2, Followers: “If election timeout elapses without receiving AppendEntries RPC from current leader "

@@ -10,25 +10,30 @@ function peerNames(ids) {
 
 // The cluster as a whole ----------------------------------------------------------------------------------------------
 
+function missingMajorityWords({ size, reachable }) {
+  const limit = reachable > 1 ? `only ${reachable} peers can reach each other` : "no peer can reach another";
+  return `A leader needs a majority of ${majorityOf(size)} votes, but ${limit}.`;
+}
+
 const CLUSTER_SENTENCES = {
-  calm: ({ peer }) => explanation(`Peer ${peer} sends a heartbeat every second. Each one resets a follower’s election `
-    + "timer to a random time, so that two followers rarely time out together and split the vote. Power off the "
-    + "leader, or press Write.", "randomTimeouts"),
+  calm: ({ peer }) => explanation(`Each heartbeat from peer ${peer} resets a follower’s election timer to a random `
+    + "time. Power off the leader to see an election.", "randomTimeouts"),
   noLeader: () => explanation("There is no leader. The first follower whose random election timer runs out will ask "
     + "for votes.", "timeout"),
-  nobodyAnswers: ({ size }) => explanation(`No peer is running, and a leader needs ${majorityOf(size)} of ${size} `
+  nobodyAnswers: ({ size }) => explanation(`No peer is running. A leader needs ${majorityOf(size)} of ${size} `
     + `votes. Restore ${majorityOf(size)} peers.`, "majority"),
   leaderWithoutMajority: ({ peer, size }) => explanation(`Peer ${peer} can no longer reach a majority. `
     + `Without ${majorityOf(size)} of ${size} peers, it cannot renew its lease and will step down.`, "stepDown"),
-  noMajority: ({ size, reachable, term, wasRaisedByGuard }) => {
-    const limit = reachable > 1 ? `only ${reachable} peers can reach each other` : "no peer can reach another";
-    const opening = `A leader needs a majority of ${majorityOf(size)} votes, but ${limit}.`;
-    const result = term === undefined ? "No new term begins" : `The term stays at ${term}`;
-    return explanation(wasRaisedByGuard
-      ? `${opening} The guard’s TimeoutNow raised the term once. ${result}, because every other election must first `
-        + "win a pre-vote."
-      : `${opening} ${result}, because a peer first asks with a pre-vote whether it could win, and raises its term `
-        + "only if a majority says yes.", "noMajority");
+  candidateWithoutMajority: ({ peer, term, wasRaisedByGuard, ...facts }) => {
+    const opening = wasRaisedByGuard ? `The dead leader’s guard has made peer ${peer}` : `Peer ${peer} is`;
+    return explanation(`${opening} a candidate in term ${term}. ${missingMajorityWords(facts)}`, "majority");
+  },
+  noMajority: ({ term, isTermShared, wasRaisedByGuard, ...facts }) => {
+    const result = `The ${isTermShared ? "" : "highest "}term stays at ${term}`;
+    const reason = wasRaisedByGuard
+      ? `The guard’s TimeoutNow raised the term once. ${result}, because any other election needs a pre-vote.`
+      : `${result}, because a peer first asks in a pre-vote whether it could win.`;
+    return explanation(`${missingMajorityWords(facts)} ${reason}`, "noMajority");
   },
 };
 
@@ -44,14 +49,14 @@ function describeFault(fault) {
 function describeRepair(fault) { return fault === "cut-off" ? "is connected again" : "continues"; }
 
 const FAULT_SENTENCES = {
-  followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${describeFault(fault)}. It was not the leader, and `
-    + "the cluster works as long as a majority of its peers can reach each other.", "majority"),
-  oldLeaderFault: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeFault(fault)}. It had led term `
-    + `${term}, but could no longer act as the leader, so the others do not depend on it.`, "majority"),
+  followerFault: ({ peer, fault }) => explanation(`Peer ${peer} ${describeFault(fault)}. It was not the leader. `
+    + "The cluster works as long as a majority of its peers can reach each other.", "majority"),
+  oldLeaderFault: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeFault(fault)}. It could no `
+    + `longer act as the leader of term ${term} anyway.`, "majority"),
   leaderFault: ({ peer, fault, wasInMinority }) => {
     const opening = `Peer ${peer}, the leader, ${describeFault(fault)}.`;
     if (wasInMinority) {
-      return explanation(`${opening} The majority cannot notice that across the split, and its random timers run down.`,
+      return explanation(`${opening} The majority cannot notice that across the split. Its random timers run down.`,
         "timeout");
     }
     if (fault === "kill") {
@@ -60,10 +65,10 @@ const FAULT_SENTENCES = {
     }
     return explanation(fault === "cut-off"
       ? `${opening} Its heartbeats are lost, so its lease and the followers’ random timers run down.`
-      : `${opening} Nobody tells the followers, but without heartbeats their random timers run down.`, "timeout");
+      : `${opening} Nobody tells the followers. Without heartbeats their random timers run down.`, "timeout");
   },
-  restarted: ({ peer }) => explanation(`Peer ${peer} starts again as a follower, with the term, the vote and the log `
-    + "that it had saved on its disk.", "persistent"),
+  restarted: ({ peer }) => explanation(`Peer ${peer} starts again as a follower. Its term, its vote and its log `
+    + "come from its disk.", "persistent"),
   missedElection: ({ peer, fault, term, newTerm }) => explanation(`Peer ${peer} ${describeRepair(fault)}. It has `
     + `missed an election, so it moves from term ${term} to term ${newTerm} as soon as it hears from the others.`,
   "higherTerm"),
@@ -71,8 +76,8 @@ const FAULT_SENTENCES = {
     + `election, so it stays in term ${term}.`, "respond"),
   resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}, in term ${term}. The peers `
     + "that it can reach know of no later term.", "respond"),
-  separated: ({ peer }) => explanation(`The network is split, and peer ${peer} is in the minority. Its datagrams no `
-    + "longer reach the majority.", "timeout"),
+  separated: ({ peer }) => explanation(`The network is split. Peer ${peer} is in the minority, so its datagrams `
+    + "no longer reach the majority.", "timeout"),
   rejoined: ({ peer }) => explanation(`The network is healed, so peer ${peer} is no longer in a minority.`, "respond"),
   silent: ({ peer }) => explanation(`Peer ${peer} does not answer.`),
   reported: ({ peer, role, term }) => explanation(`Peer ${peer} reports that it is a ${role} in term ${term}.`),
@@ -112,7 +117,7 @@ const ELECTION_SENTENCES = {
   gotMajority: ({ peer, term, size }) => explanation(`Peer ${peer} has the votes of a majority (at least `
     + `${majorityOf(size)} of ${size}), so it leads term ${term}.`, "majority"),
   elected: ({ peer, term, reason, refusedPeer, cutOffPeer }) => {
-    const text = `${CANDIDACY_REASONS[reason].words(peer, term)} It asked for votes, got a majority, and now leads `
+    const text = `${CANDIDACY_REASONS[reason].words(peer, term)} With a majority of the votes, it now leads `
       + `term ${term}.`;
     if (refusedPeer) return explanation(`${text} Peer ${refusedPeer} was refused: its log was too old.`, "upToDate");
     return explanation(cutOffPeer ? `${text} The cut-off peer ${cutOffPeer} has lost its lease.` : text, "majority");
@@ -131,8 +136,8 @@ const ELECTION_SENTENCES = {
     + "If it ran a service, it would have stopped that service by now.", "lease"),
   leaseGained: ({ peer }) => explanation(`Peer ${peer} now holds the lease, because a majority has answered its `
     + "heartbeats and no earlier lease can still be running.", "lease"),
-  arrangingTie: ({ peer }) => explanation(`The playground is arranging a tie. It has cut off peer ${peer}, the leader, `
-    + "and holds and drops datagrams so that two followers become candidates at the same moment.", "timeout"),
+  arrangingTie: ({ peer }) => explanation(`The playground is arranging a tie. It has cut off peer ${peer}, the leader. `
+    + "It holds back datagrams until two followers are candidates at once.", "timeout"),
   tied: ({ term, candidates, votes, winner, newTerm }) => {
     const tie = `The playground has arranged a tie: ${peerNames(candidates)} each got ${votes} `
       + `${votes > 1 ? "votes" : "vote"} in term ${term}, which is no majority.`;
@@ -150,40 +155,40 @@ function healedWords(isAfterHealing) { return isAfterHealing ? "The network is h
 
 const WRITE_SENTENCES = {
   writeSent: ({ number, receiver, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A client has sent `
-    + `x=${number} to peer ${receiver}, and has not been told of success.`, "command"),
+    + `x=${number} to peer ${receiver}. It has not been told of success.`, "command"),
   writeAppended: ({ number, receiver, index }) => explanation(`A client writes x=${number}. Peer ${receiver}, the `
-    + `leader, adds it to its log as entry ${index}, and sends the entry to the followers.`, "command"),
+    + `leader, adds it to its log as entry ${index}. It then sends the entry to the followers.`, "command"),
   writeReplicated: ({ index, holders, size }) => {
     const result = holders.length >= majorityOf(size)
-      ? "a majority. The leader does not know that yet, so it waits for the followers’ replies before it commits."
+      ? "a majority. The leader learns that from the followers’ replies."
       : "no majority. It cannot be committed unless more peers save it.";
     return explanation(`Entry ${index} has reached ${holders.length} of ${size} peers, which is ${result}`, "append");
   },
   writeCommitted: ({ number, index, isConfirmed, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A `
     + `majority has saved x=${number}, so entry ${index} is committed. ${isConfirmed
       ? "Only now was the client told of success. The followers learn of the commit from the next heartbeat."
-      : "Its client was not told, so a write without an answer may still have succeeded."}`, "commit"),
+      : "Its client was not told. A write without an answer may still have succeeded."}`, "commit"),
   writeUncommitted: ({ number, index, holders, size, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}`
-    + `The write x=${number} is entry ${index} on ${peerNames(holders)}, but is not committed. That needs a leader and `
-    + `${majorityOf(size)} of ${size} peers, so its client has not been told of success.`, "commit"),
+    + `The write x=${number} is entry ${index} on ${peerNames(holders)}. A commit needs a leader and `
+    + `${majorityOf(size)} of ${size} peers. Its client has not been told of success.`, "commit"),
   writeLost: ({ number, index, isAfterHealing }) => explanation(`${healedWords(isAfterHealing)}A later leader has `
     + `committed a different entry ${index}, so x=${number} will be replaced wherever it still is. Its client was `
     + "never told of success.", "conflict"),
   writeReplaced: ({ number, index, replacedOn, hasLaterWrites, isAfterHealing }) => {
-    const rest = hasLaterWrites ? " and the writes after it. They were never committed, and their clients were"
-      : ". That write was never committed, and its client was";
+    const rest = hasLaterWrites ? " and the writes after it. They were never committed, so their clients were"
+      : ". That write was never committed, so its client was";
     return explanation(`${healedWords(isAfterHealing)}On ${peerNames(replacedOn)}, a later leader’s entry ${index} has `
-      + `replaced x=${number}${rest} never told of success, so no promise is broken.`, "conflict");
+      + `replaced x=${number}${rest} never told of success.`, "conflict");
   },
-  splitBegun: ({ minority, minorityWrite: { number, receiver }, size }) => explanation("The network is split, and a "
-    + `client has sent x=${number} to peer ${receiver}. Its side has only ${minority.length} of ${size} peers, so the `
-    + "entry cannot be committed, and the client is not told of success.", "commit"),
-  splitCommitted: ({ minorityWrite, majorityWrite: { receiver, number }, isStillLeader, hasEmptyEntry }) => {
-    const emptyEntry = hasEmptyEntry ? " began its term with an empty entry and" : "";
-    const election = isStillLeader ? ` has elected peer ${receiver}, which${emptyEntry}` : "";
-    return explanation(`The majority${election} has committed x=${number}. In the minority, x=${minorityWrite.number} `
-      + "is not committed, and its client was never told of success. Now heal the network.", "commit");
-  },
+  splitBegun: ({ minority, minorityWrite: { number, receiver }, size }) => explanation(`A client has sent x=${number} `
+    + `to peer ${receiver}. With only ${minority.length} of ${size} peers on its side of the split, the write cannot `
+    + "be committed.", "commit"),
+  twoLeaders: ({ peer, term, oldLeader, oldTerm }) => explanation(`Two leaders at once: peer ${peer} won term ${term} `
+    + `while peer ${oldLeader} still led term ${oldTerm}. That is safe, because a leader in the minority cannot commit `
+    + "anything.", "electionSafety"),
+  splitCommitted: ({ minorityWrite, majorityWrite }) => explanation("The majority has committed "
+    + `x=${majorityWrite.number}. In the minority, x=${minorityWrite.number} is not committed, so its client was `
+    + "never told of success. Now heal the network.", "commit"),
 };
 
 const SENTENCES = { ...CLUSTER_SENTENCES, ...FAULT_SENTENCES, ...ELECTION_SENTENCES, ...WRITE_SENTENCES };
