@@ -22,7 +22,11 @@ static const char script[] = {
     ,
 #embed "Source/datagrams.js"
     ,
+#embed "Source/walls.js"
+    ,
 #embed "Source/stretched.js"
+    ,
+#embed "Source/picture.js"
     ,
 #embed "Source/logs.js"
     ,

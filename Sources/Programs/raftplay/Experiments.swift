@@ -106,9 +106,13 @@ final class Experiments {
 
     private func splitNetwork(isolating leader: PlaygroundPeer) throws {
         // The leader keeps its nearest neighbours in the picture, if the majority can spare any.
-        let distance = { (peer: PlaygroundPeer) in abs(Int(peer.id.number) - Int(leader.id.number))
+        // It prefers those towards the nearer edge, so that one wall can separate the two sides.
+        let isInUpperHalf = leader.id.number * 2 <= cluster.peers.count
+        func distance(_ peer: PlaygroundPeer) -> Int {
+            abs(Int(peer.id.number) - Int(leader.id.number))
         }
-        let followers = healthyFollowers.sorted { distance($0) < distance($1) }
+        let fromNearerEdge = isInUpperHalf ? healthyFollowers : healthyFollowers.reversed()
+        let followers = fromNearerEdge.sorted { distance($0) < distance($1) }
         let minority = [leader] + followers.dropLast(cluster.majority)
         for peer in minority { peer.isInMinority = true }
         split = Split(

@@ -117,7 +117,8 @@ class ObservedRecording extends Recording {
     }
     if (datagram.isShown) {
       const arrives = loss ? undefined : at + FLIGHT_TIME;
-      this.datagrams.push({ ...datagram, index: this.datagrams.length, arrives });
+      const way = wallsOnWay(this.latestStates, datagram);
+      this.datagrams.push({ ...datagram, ...way, index: this.datagrams.length, arrives });
     }
     if (loss) return;
     if (kind === "voteReply") this.countVote(datagram);
@@ -245,10 +246,11 @@ function isSeparated({ fault, isInMinority }) { return fault === "cut-off" || Bo
 
 function isInMinority({ split }, id) { return Boolean(split && !split.isHealed && split.minority.includes(id)); }
 
+function areOnSameSide(one, other) { return Boolean(one.isInMinority) === Boolean(other.isInMinority); }
+
 /** Returns the states of the peers that a peer can reach, including its own. */
 function reachableFrom(states, peer) {
-  const isOnSameSide = (other) => Boolean(other.isInMinority) === Boolean(states[peer].isInMinority);
-  return isHealthy(states[peer]) ? states.filter((other) => isHealthy(other) && isOnSameSide(other)) : [];
+  return isHealthy(states[peer]) ? states.filter((other) => isHealthy(other) && areOnSameSide(other, states[peer])) : [];
 }
 
 function majorityOf(size) { return Math.floor(size / 2) + 1; }

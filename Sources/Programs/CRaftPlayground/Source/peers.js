@@ -86,6 +86,8 @@ class PeerPanel {
     const first = deadlines.indexOf(Math.min(...deadlines));
     const isFirst = (peer) => peer === first && deadlines[peer] < Infinity;
     states.forEach((state, peer) => this.rows[peer].showState(state, time, isFirst(peer)));
+    const walls = wallsOf(states);
+    this.rows.forEach((row, lane) => row.element.classList.toggle("below-wall", walls.includes(lane)));
   }
 
   /** Shows the peers' logs. `replaced` is a write whose entry was replaced on some peers, or `undefined`. */

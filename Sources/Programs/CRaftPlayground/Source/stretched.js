@@ -36,7 +36,7 @@ class StretchedScale extends TimeScale {
   }
 }
 
-class PlaygroundDrawing extends Drawing {
+class PlaygroundLanes extends Drawing {
   /** The lanes fill the window. The names of the peers are in the panel beside them, not in the picture. */
   layOut() {
     super.layOut();
@@ -59,11 +59,14 @@ class PlaygroundDrawing extends Drawing {
   /** The panel and the leader's bar already show the terms. */
   drawTerms() {}
 
-  /** Names the shape of each election timer where it enters the picture. */
+  topOf(lane) { return this.top + lane * this.laneHeight; }
+
+  /** Names the shape of the topmost election timer where it enters the picture. */
   drawTimers(peer, base) {
     super.drawTimers(peer, base);
+    const { recording } = this;
     const time = this.scale.time(this.view.from);
-    if (!this.recording.timerSpans(peer, time, time).length) return;
+    if (peer !== recording.peers.findIndex((_, lane) => recording.timerSpans(lane, time, time).length)) return;
     const { colours, plot, unit } = this;
     this.label("election timer", plot.left + 6 * unit, base - 8 * unit, colours.quiet, { weight: "" });
   }
@@ -101,15 +104,29 @@ class PlaygroundDrawing extends Drawing {
 
   /** Shades a peer's lane while the peer is cut off, or in a minority. */
   drawSpans() {
-    const { colours, unit, recording } = this;
-    const wordsOf = (state) => isSeparated(state) && (state.fault === "cut-off" ? "cut off" : "in the minority");
+    const { colours, recording } = this;
+    const lookOf = (state) => isSeparated(state) && (state.fault === "cut-off" ? "cutOff" : "minority");
     recording.peers.forEach((_, peer) => {
-      const top = this.top + peer * this.laneHeight;
-      for (const [{ look }, from, to] of this.visible(spansOf(recording, peer, wordsOf, recording.begin))) {
-        this.box(from, top, to - from, this.laneHeight, colours.paused, 0.22);
-        this.label(look, Math.max(from, this.plot.left) + 6 * unit, top + 27 * unit, colours.ink);
+      for (const [{ look }, from, to] of this.visible(spansOf(recording, peer, lookOf, recording.begin))) {
+        this.box(from, this.topOf(peer), to - from, this.laneHeight, colours.paused, 0.22);
+        if (look === "cutOff") this.nameShade("cut off", peer, from);
       }
     });
+  }
+
+  nameShade(words, lane, from) {
+    const { unit } = this;
+    this.label(words, Math.max(from, this.plot.left) + 6 * unit, this.topOf(lane) + 27 * unit, this.colours.ink);
+  }
+
+  drawWalls() {
+    const { colours, unit, plot } = this;
+    for (const [{ walls, firstLane }, from, to] of this.visible(splitSpans(this.recording))) {
+      for (const wall of walls) this.box(from, this.topOf(wall) - 2.5 * unit, to - from, 5 * unit, colours.ink);
+      const left = Math.max(from, plot.left) + 6 * unit;
+      this.label("network split", left, this.topOf(walls.at(-1)) + 11 * unit, colours.ink);
+      this.nameShade("in the minority", firstLane, from);
+    }
   }
 
   /** Also says where a lease has run out. */
@@ -122,50 +139,6 @@ class PlaygroundDrawing extends Drawing {
       this.label("lease ends", x - this.textWidth("lease ends", 11, "600") - 4 * unit, y - 40 * unit, colours.alarm);
     }
     super.drawLane(peer);
-  }
-
-  drawDatagram(datagram, ...rest) {
-    // The tail of an arrow that has not started yet would show at the edge of the picture.
-    if (datagram.at >= this.recording.horizon) return;
-    super.drawDatagram(datagram, ...rest);
-    // In most windows there is no room to label every heartbeat, so those of every fourth second get a label.
-    if (datagram.kind === "heartbeat" && !this.recording.isReplay && Math.floor(datagram.at / 1e6) % 4 === 0) {
-      const { start, end } = this.shapes.at(-1);
-      this.captions.push([datagram, start, end, this.colours.heartbeat]);
-    }
-  }
-
-  /** A lost arrow ends near the peer whose fault has stopped it. */
-  endOfLostArrow(datagram, [x, y]) {
-    const direction = Math.sign(datagram.to - datagram.from);
-    const width = this.x(datagram.at + FLIGHT_TIME) - x;
-    if (datagram.loss !== "senderCutOff") {
-      return [x + 0.8 * width, this.y(datagram.to) - direction * 0.16 * this.laneHeight];
-    }
-    return [x + width * 0.8 / Math.abs(datagram.to - datagram.from), y + direction * 0.24 * this.laneHeight];
-  }
-
-  /** On a projector, a heartbeat needs a thicker line than in a lesson. */
-  arrow(start, end, family, isReply, width) {
-    super.arrow(start, end, family, isReply, Math.max(1.5, width));
-  }
-
-  /** Names a live broadcast only once, on its longest arrow. */
-  labelDatagram(datagram, ...rest) {
-    const copies = this.captions.map(([other]) => other).filter(({ at }) => at === datagram.at);
-    const length = ({ from, to }) => Math.abs(to - from);
-    const longest = copies.reduce((best, other) => (length(other) > length(best) ? other : best));
-    // The reason for a refusal matters more than the name of the request, and both would not fit.
-    const isRefused = ([other]) => other.oldLog && other.says.seq === datagram.says.seq;
-    if (!datagram.says.reply && this.captions.some(isRefused)) return;
-    if (datagram.says.reply || datagram === longest) super.labelDatagram(datagram, ...rest);
-  }
-
-  labelOf(datagram) {
-    const { oldLog, entries, copies } = datagram;
-    const entry = entries.length === 1 && entryName(entries[0]);
-    const words = oldLog ? "log too old" : entry || super.labelOf(datagram);
-    return copies > 1 ? `${words} ×${copies}` : words;
   }
 
   /** Writes a peer's fault on its lane in the words of the buttons. */
