@@ -18,8 +18,10 @@ const PLAYGROUND_KEYS = {
 };
 
 const PLAYGROUND_NOTES = {
-  "The logs.": "Each box is an entry, with its index above it and its term inside. A solid box with a ✓ is committed, "
-    + "as far as that peer knows. A follower learns of a commit from the next heartbeat.",
+  "The picture.": "Time runs from left to right, and is stretched at each arrow. A thick line between two lanes is a "
+    + "split of the network. The figures that the sentences cite are those of the Raft paper.",
+  "The logs.": "Each box is an entry, with its index above it and its term inside. A box gets its ✓ when that "
+    + "peer knows that the entry is committed. A follower learns of a commit from the next heartbeat.",
   "Random timeouts.": "Each follower draws a new timeout between 3.3 and 5 s at every heartbeat. If all timeouts were "
     + "equal, the followers would become candidates together and split the vote, again and again. Unlike in the "
     + "paper, followers that know that the leader is gone do not wait for these timers. They take turns in a fixed "
@@ -90,8 +92,7 @@ function buildFooter({ hasLessons }) {
     ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
-    element("span", {}, "Click an arrow to read its datagram. Time is stretched at each arrow and write. "
-      + "Figure 2 is in the Raft paper."),
+    element("span", {}, "Click an arrow to read its datagram."),
     element("span", {}, ...lessons));
 }
 

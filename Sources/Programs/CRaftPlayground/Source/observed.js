@@ -182,10 +182,9 @@ class ObservedRecording extends Recording {
     this.addEvent(event);
     // The first records have not shown every peer yet, so the leader may still be among the others.
     if (this.lives.some((life) => !life.length)) return;
-    const leader = this.latestStates[actingLeaderOf(this.latestStates)];
-    const hasLeader = Boolean(leader && !isSeparated(leader));
+    const hasLeader = hasReachableLeader(this.latestStates);
     if (hasLeader === this.leaderChanges.at(-1)?.hasLeader) return;
-    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: Boolean(leader) });
+    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: actingLeaderOf(this.latestStates) >= 0 });
   }
 
   latestState(peer) { return this.lives[peer].at(-1)?.after ?? this.firstStates[peer]; }
@@ -286,6 +285,11 @@ const TRANSITION_WORDS = {
   electionStarted: ({ term }) => `starts an election in term ${term}`,
   voteGranted: ({ term, vote }) => `votes for peer ${vote} in term ${term}`,
 };
+
+function hasReachableLeader(states) {
+  const leader = states[actingLeaderOf(states)];
+  return Boolean(leader && !isSeparated(leader));
+}
 
 /** Returns the index of the peer that acts as the leader, or -1 if there is none.
 

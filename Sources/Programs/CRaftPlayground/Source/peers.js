@@ -13,6 +13,7 @@ class PeerRow {
   constructor(id, { peers, timeout }, perform) {
     this.size = peers.length;
     this.longestTimeout = timeout[1];
+    this.fault = null;
     this.role = element("span", { class: "role" });
     this.bar = element("span");
     this.gaugeText = element("span");
@@ -20,7 +21,9 @@ class PeerRow {
     const actions = { ...FAULT_WORDS, restore: { button: "Restore", help: "Undo the fault." } };
     this.buttons = Object.entries(actions).map(([action, { button, help }]) => element("button", {
       "type": "button", "aria-label": `${button} peer ${id}`, "title": help, "data-action": action,
-      "onclick": () => perform(`peers/${id}/${action}`),
+      "hidden": action === "restore",
+      // The second half of a double click would hit the button that has taken this one's place.
+      "onclick": ({ detail: clicks }) => clicks < 2 && perform(`peers/${id}/${action}`),
     }, button));
     this.log = new LogRow(id);
     this.element = element("div", { class: "peer-row" },
@@ -30,8 +33,9 @@ class PeerRow {
       this.log.element);
   }
 
-  /** Shows the peer's state at a time. `isFirst` says whether its timer will run out before all others. */
-  showState(state, time, isFirst) {
+  /** Shows the peer's state at a time. `isRacing` says whether its timer is running down towards an election, and
+      `isFirst` whether it will run out before all others. */
+  showState(state, time, { isRacing, isFirst }) {
     const { fault, process, role, term, lease, timer, votes, isInMinority } = state;
     const isRunning = process === "running";
     const condition = FAULT_WORDS[fault]?.state
@@ -48,7 +52,8 @@ class PeerRow {
     } else if (isAskingForPreVotes(state, time)) {
       this.showGauge("urgent", remaining / this.longestTimeout, "asks for pre-votes");
     } else if (isRunning && timer !== null) {
-      const countdown = `times out ${isFirst ? "first, " : ""}in ${(remaining / 1e6).toFixed(1)} s`;
+      const seconds = isRacing ? (remaining / 1e6).toFixed(1) : Math.ceil(remaining / 1e6);
+      const countdown = `times out ${isFirst ? "first, " : ""}in ${seconds} s`;
       const text = remaining > 0 ? countdown : "has timed out";
       this.showGauge(isFirst ? "urgent" : "timer", remaining / this.longestTimeout, text);
     } else {
@@ -62,12 +67,14 @@ class PeerRow {
     setWords(this.gaugeText, text);
   }
 
-  /** Dims the buttons that do not apply now. They are not disabled, because they would lose the keyboard's focus. */
+  /** Shows only the buttons that apply now. If one of the others had the focus, the button that undoes it gets it. */
   showFault(fault) {
-    for (const button of this.buttons) {
-      const applies = (button.dataset.action === "restore") === Boolean(fault);
-      button.setAttribute("aria-disabled", !applies);
-    }
+    if (fault === this.fault) return;
+    const hadFocus = this.buttons.includes(document.activeElement);
+    for (const button of this.buttons) button.hidden = (button.dataset.action === "restore") !== Boolean(fault);
+    const undo = this.buttons.find(({ dataset }) => dataset.action === (fault ? "restore" : this.fault));
+    if (hadFocus) undo?.focus({ preventScroll: true });
+    this.fault = fault;
   }
 }
 
@@ -80,12 +87,14 @@ class PeerPanel {
 
   /** Shows the states of the peers at a time, which may be in the past. */
   showStates(states, time) {
-    // A peer with a fault or in a minority cannot be elected, so it is not in the race.
-    const deadlines = states.map(({ fault, isInMinority, timer }) => (
-      fault || isInMinority || timer === null ? Infinity : timer));
+    // While a leader can be reached, its next heartbeat resets the timers, so it does not matter which is the shortest.
+    const isRacing = (peer) => (
+      !hasReachableLeader(states) && reachesMajority(states, peer) && states[peer].timer !== null);
+    const deadlines = states.map(({ timer }, peer) => (isRacing(peer) ? timer : Infinity));
     const first = deadlines.indexOf(Math.min(...deadlines));
-    const isFirst = (peer) => peer === first && deadlines[peer] < Infinity;
-    states.forEach((state, peer) => this.rows[peer].showState(state, time, isFirst(peer)));
+    states.forEach((state, peer) => {
+      this.rows[peer].showState(state, time, { isRacing: isRacing(peer), isFirst: isRacing(peer) && peer === first });
+    });
     const walls = wallsOf(states);
     this.rows.forEach((row, lane) => row.element.classList.toggle("below-wall", walls.includes(lane)));
   }

@@ -37,24 +37,31 @@ class StretchedScale extends TimeScale {
 }
 
 class PlaygroundLanes extends Drawing {
-  /** The lanes fill the window. The names of the peers are in the panel beside them, not in the picture. */
+  /** The lanes fill the window. */
   layOut() {
+    /** Whether the style sheet has put the panel below the picture, as it does on a phone. */
+    this.isAbovePanel = getComputedStyle(page.peers.parentElement).display !== "grid";
     super.layOut();
-    this.plot.left = 10 * this.unit;
+    this.plot.left = (this.isAbovePanel ? 24 : 10) * this.unit;
     this.middle = 0.68;
     page.peers.style.setProperty("--lane-height", `${this.laneHeight}px`);
     page.peers.style.setProperty("--lanes-top", `${this.top}px`);
   }
 
   chooseLaneHeight(count) {
+    if (this.isAbovePanel) return MIN_LANE_HEIGHT * this.unit;
     const top = this.canvas.getBoundingClientRect().top + scrollY + this.top;
     const room = innerHeight - top - page.source.parentElement.offsetHeight - 30 * this.unit;
-    return Math.floor(Math.min(170 * this.unit, Math.max(76 * this.unit, room / count)));
+    return Math.floor(Math.min(170 * this.unit, Math.max(80 * this.unit, room / count)));
   }
 
   seesFar() { return false; }
 
-  drawNames() {}
+  /** The panel names the peers, if it is beside the lanes. */
+  drawNames(peer) {
+    if (!this.isAbovePanel) return;
+    this.text(`${this.recording.peers[peer]}`, 7 * this.unit, this.y(peer), this.colours.ink, { weight: "650" });
+  }
 
   /** The panel and the leader's bar already show the terms. */
   drawTerms() {}
