@@ -65,8 +65,22 @@ def check_sections(clone, page, *sections):
 
 
 def the_readme_and_the_manual_show_what_their_commands_print(clone):
-    check_sections(clone, TOP / "README.md", "Try it")
+    _, _, first_commands = samples.blocks(TOP / "README.md")[0]
+    # The step core-tests runs the second command.
+    clone.paste(first_commands.removesuffix("swift test\n"))
+    check_sections(clone, TOP / "README.md", "Kill the leader", "Freeze the leader")
     check_sections(clone, samples.MANUAL / "Playground.md", "Run the demo in a terminal", "Watch a service move")
+
+
+def state_names_no_leader_that_has_stepped_down_but_still_answers(clone):
+    clone.paste("./run-cluster.sh 5")
+    leader = int(clone.paste(".build/debug/raftctl --timeout 10s wait").split()[0])
+    follower, *others = (peer for peer in range(1, 6) if peer != leader)
+    clone.paste("; ".join(f"./run-cluster.sh kill {peer}" for peer in others))
+
+    def leaders():
+        return re.findall(r"follower +\d+ +(\S+)", clone.paste(".build/debug/raftctl state || true"))
+    wait(lambda: leaders() == ["-", "-"], f"neither peer {leader} nor peer {follower} names a leader", pause=0.2)
 
 
 def a_restarted_peer_runs_the_same_service_in_the_same_directory(clone):
@@ -131,6 +145,7 @@ def the_demo_shows_the_service_move(clone):
 
 def main():
     for test in (the_readme_and_the_manual_show_what_their_commands_print,
+                 state_names_no_leader_that_has_stepped_down_but_still_answers,
                  a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
