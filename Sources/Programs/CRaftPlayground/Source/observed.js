@@ -249,7 +249,8 @@ function areOnSameSide(one, other) { return Boolean(one.isInMinority) === Boolea
 
 /** Returns the states of the peers that a peer can reach, including its own. */
 function reachableFrom(states, peer) {
-  return isHealthy(states[peer]) ? states.filter((other) => isHealthy(other) && areOnSameSide(other, states[peer])) : [];
+  const own = states[peer];
+  return isHealthy(own) ? states.filter((other) => isHealthy(other) && areOnSameSide(other, own)) : [];
 }
 
 function majorityOf(size) { return Math.floor(size / 2) + 1; }

@@ -58,12 +58,12 @@ class PlaygroundDrawing extends PlaygroundLanes {
       newest such arrow, so that it does not jump with every heartbeat. */
   labelArrows(selected) {
     const keyOf = (datagram) => `${datagram.kind} ${termOf(datagram)} ${this.labelOf(datagram)}`;
-    const previousTimes = this.labelTimes;
-    const rank = (datagram) => (datagram === selected ? 0 : previousTimes.get(keyOf(datagram)) === datagram.at ? 1 : 2);
+    const hasLabel = (datagram) => this.labelTimes.get(keyOf(datagram)) === datagram.at;
+    const rank = (datagram) => (datagram === selected ? 0 : hasLabel(datagram) ? 1 : 2);
     const length = ({ from, to }) => Math.abs(to - from);
-    const captions = this.captions.filter(([datagram]) => !this.isRefusedForOldLog(datagram))
+    const captions = this.captions.filter(([datagram, [x]]) => x >= this.plot.left && !this.isRefusedForOldLog(datagram))
       .sort(([one], [other]) => rank(one) - rank(other) || other.at - one.at || length(other) - length(one));
-    this.labelTimes = new Map();
+    this.labelTimes.clear();
     for (const [datagram, ...place] of captions) {
       if (!this.recording.isReplay && this.labelTimes.has(keyOf(datagram))) continue;
       if (this.labelArrow(datagram, ...place)) this.labelTimes.set(keyOf(datagram), datagram.at);

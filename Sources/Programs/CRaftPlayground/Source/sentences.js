@@ -17,7 +17,7 @@ function missingMajorityWords({ size, reachable }) {
 
 const CLUSTER_SENTENCES = {
   calm: ({ peer }) => explanation(`Each heartbeat from peer ${peer} resets a follower’s election timer to a random `
-    + "time. Power off the leader to see an election.", "randomTimeouts"),
+    + "time, so that two timers rarely run out together. Power off the leader to see an election.", "randomTimeouts"),
   noLeader: () => explanation("There is no leader. The first follower whose random election timer runs out will ask "
     + "for votes.", "timeout"),
   nobodyAnswers: ({ size }) => explanation(`No peer is running. A leader needs ${majorityOf(size)} of ${size} `
