@@ -7,9 +7,10 @@ Skipped, with a message, if there is no Chromium.
 """
 
 import collections
+import itertools
 import json
 
-from viewer import entry_names, run_with_three_and_five_peers
+from viewer import LOG_CAPTIONS, entry_names, run_with_three_and_five_peers
 
 from cluster import check, wait  # isort: skip
 
@@ -64,12 +65,36 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     check(step("is committed")[leader - 1] == [f"entry 1, term {term}, committed"], "the leader commits it")
 
 
+def lost_arrows_end_on_their_senders_side(viewer):
+    script = """(() => {
+        const { drawing, recording } = player;
+        const sides = recording.latestStates.map(({ isInMinority }) => Boolean(isInMinority));
+        return drawing.shapes.filter(({ item }) => item.loss === "split").map(({ item, end: [, y] }) => (
+            sides[item.from] === sides[Math.floor((y - drawing.top) / drawing.laneHeight)]));
+    })()"""
+    check(all(wait(lambda: viewer.browser.run(script), "an arrow is lost")), "an arrow crosses the split")
+
+
+def two_leaders_are_explained_for_longer_than_they_last(viewer, old, old_term):
+    leader, term = viewer.reads("[role=status]", rf"^Peer ([^{old}]) leads term (\d+)$").groups()
+    viewer.screenshot("two-leaders", after=0.5)
+    viewer.reads(f"[aria-label='Peer {old}']", "follower")
+    leaders = [record["peer"] for record in viewer.play.recent_records()
+               if record.get("report", {}).get("role") == "leader"]
+    # If all timers are long, the old leader steps down before the election.
+    if old in itertools.dropwhile(lambda peer: peer == old, leaders):
+        viewer.reads("#passage", f"peer {leader} won term {term} while peer {old} still led term {old_term}")
+
+
 def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
     old, old_term = viewer.agreed_leader()
     check(blocker(viewer, "Heal the network") == "The network is not split.", "there is nothing to heal")
     viewer.press("Split the network")
     viewer.reads("#passage", f"sent x=2 to peer {old}. .* cannot be committed")
     viewer.screenshot("split-begun")
+    lost_arrows_end_on_their_senders_side(viewer)
+    two_leaders_are_explained_for_longer_than_they_last(viewer, old, old_term)
+    lost_arrows_end_on_their_senders_side(viewer)
     viewer.reads("#passage", "has committed x=3. In the minority, x=2 is not committed, .* never told of success")
     leader = int(viewer.reads("[role=status]", rf"^Peer ([^{old}]) leads term \d+$")[1])
     term = viewer.play.own_states()[leader]["term"]
@@ -85,6 +110,9 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
     states = viewer.play.own_states()
     check(old in minority and all((states[peer]["lastLogIndex"], states[peer]["commitIndex"]) == (2, 1)
                                   for peer in minority), states)
+    captions = viewer.browser.run(LOG_CAPTIONS)
+    check(captions == [["entry 2 is not committed", True] if peer in minority else ["committed up to entry 3", False]
+                       for peer in viewer.peers], captions)
     for name in ("Split the network", "Split vote"):
         check("Heal it first" in blocker(viewer, name), f"{name} is disabled during a split")
     viewer.screenshot("split-committed")
@@ -163,14 +191,37 @@ def a_frozen_peer_and_an_odd_voter_do_not_break_the_tie(viewer):
 
 
 def a_small_window_covers_no_button(viewer):
-    viewer.browser.resize(800, 600)
-    # Until the next frame, the rows still have the height of the large window, in which anything fits.
-    viewer.browser.run("new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))")
+    viewer.resize(800, 600)
     viewer.screenshot("small")
     viewer.browser.wait("""[...document.querySelectorAll(".peer-state")].every((one) => (
         one.scrollHeight <= one.clientHeight && one.scrollWidth <= one.clientWidth))""")
     viewer.browser.resize(1280, 720)
     viewer.browser.wait("document.documentElement.scrollHeight === 720")
+
+
+def a_phone_shows_a_wide_picture_and_the_whole_sentence(viewer):
+    viewer.resize(390, 844)
+    viewer.screenshot("phone")
+    width, page_width, hidden = viewer.browser.run("""[page.lanes.clientWidth, document.documentElement.scrollWidth,
+        page.rule.getBoundingClientRect().bottom - page.story.getBoundingClientRect().bottom]""")
+    check(width > 300 and page_width <= 390 and hidden <= 0, [width, page_width, hidden])
+    viewer.resize(1280, 720)
+    viewer.browser.wait("document.documentElement.scrollHeight === 720")
+
+
+def a_commit_is_not_undone_when_every_peer_has_forgotten_it(viewer):
+    last = agreed_log(viewer)[-1][0]
+    for peer in viewer.peers:
+        viewer.click(f"Power off peer {peer}")
+    for peer in viewer.peers:
+        viewer.click(f"Restore peer {peer}")
+        wait(lambda peer=peer: not viewer.drawn_logs()[peer][-1][2], f"peer {peer} has forgotten the commit")
+        viewer.click(f"Power off peer {peer}")
+    captions = viewer.browser.run(LOG_CAPTIONS)
+    check(all(one == [f"does not know yet that entry {last} is committed", False] for one in captions), captions)
+    viewer.screenshot("forgotten")
+    for peer in viewer.peers:
+        viewer.click(f"Restore peer {peer}")
 
 
 def the_rows_stay_short_after_many_writes(viewer):
@@ -207,4 +258,5 @@ if __name__ == "__main__":
         a_write_arrives_reaches_a_majority_and_is_committed, the_minoritys_write_is_never_confirmed_and_is_replaced,
         a_split_vote_is_a_real_tie_and_can_be_replayed, a_peer_with_an_old_log_is_refused_in_the_pre_vote,
         a_frozen_peer_and_an_odd_voter_do_not_break_the_tie, a_small_window_covers_no_button,
-        the_rows_stay_short_after_many_writes, a_button_that_cannot_work_is_disabled_and_says_why)
+        a_phone_shows_a_wide_picture_and_the_whole_sentence, the_rows_stay_short_after_many_writes,
+        a_commit_is_not_undone_when_every_peer_has_forgotten_it, a_button_that_cannot_work_is_disabled_and_says_why)

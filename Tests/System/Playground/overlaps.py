@@ -13,7 +13,7 @@ import random
 import re
 
 from truth import History, Truth
-from viewer import entry_names, parse_entry, run_with_three_and_five_peers
+from viewer import LOG_CAPTIONS, entry_names, parse_entry, run_with_three_and_five_peers
 
 from cluster import check, wait  # isort: skip
 
@@ -46,7 +46,7 @@ def read_page_after(viewer, truth):
         playground.tick();
         playground.showPanels();
         return {{ facts: playground.shownFacts, text: page.passage.textContent, headline: page.title.textContent,
-                  rows: [{rows}] }};
+                  rows: [{rows}], captions: {LOG_CAPTIONS} }};
     }})()"""
     return wait(lambda: viewer.browser.run(script), "the page has heard from all peers", pause=0.1)
 
@@ -69,6 +69,7 @@ def compare(viewer, history):
     for peer in truth.states:
         row = [parse_entry(name) for name in shown["rows"][peer - 1]]
         check(truth.agrees_with_row(peer, row), f"a false log of peer {peer}: {evidence}")
+        check(truth.agrees_with_caption(peer, *shown["captions"][peer - 1]), f"a false caption of {peer}: {evidence}")
     return facts["kind"]
 
 
@@ -92,6 +93,20 @@ def check_replay(viewer, history):
     viewer.click("Back to live")
 
 
+def the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win(viewer):
+    """Random buttons rarely get here: the cut-off peers stay in the old term, while the guard raises the others'."""
+    history = History()
+    leader, _ = viewer.agreed_leader()
+    cut_off = [peer for peer in viewer.peers if peer != leader][-(len(viewer.peers) // 2):]
+    for peer in cut_off:
+        viewer.click(f"Cut off peer {peer}")
+    viewer.click(f"Kill peer {leader}")
+    for kind in ("candidateWithoutMajority", "noMajority"):
+        wait(lambda kind=kind: compare(viewer, history) == kind, f"the page explains {kind}")
+    for peer in [*cut_off, leader]:
+        viewer.click(f"Restore peer {peer}")
+
+
 def the_page_stays_true_while_faults_overlap(viewer):
     size = len(viewer.peers)
     generator = random.Random(f"{SEED} {size}")
@@ -102,7 +117,8 @@ def the_page_stays_true_while_faults_overlap(viewer):
     try:
         for _ in range(PRESSES):
             pressed.append(choose_button(generator, Truth(viewer.play, size, history)))
-            viewer.click(pressed[-1])
+            # A split vote cuts off and restores a peer by itself, which may just have hidden the chosen button.
+            viewer.browser.run(f"{viewer.button(pressed[-1])}.click()")
             viewer.browser.run("player.playground.connection.lastRequest")
             if pressed[-1] == "Replay this election":
                 check_replay(viewer, history)
@@ -119,4 +135,5 @@ def the_page_stays_true_while_faults_overlap(viewer):
 
 
 if __name__ == "__main__":
-    run_with_three_and_five_peers(the_page_stays_true_while_faults_overlap)
+    run_with_three_and_five_peers(the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win,
+                                  the_page_stays_true_while_faults_overlap)

@@ -29,14 +29,44 @@ def the_calm_page_says_that_timeouts_are_random(viewer):
     viewer.reads("#passage", "election timer to a random time, so that")
 
 
-def each_follower_shows_its_timer_and_one_is_first(viewer):
-    def shows_timers():
-        rows = viewer.browser.run("[...document.querySelectorAll('.gauge')].map((one) => one.textContent)")
-        timers = [(float(found[2]), bool(found[1])) for row in rows
-                  if (found := re.fullmatch(r"times out (first, )?in ([\d.]+) s", row))]
-        first = [seconds for seconds, is_first in timers if is_first]
-        return len(timers) == len(rows) - 1 and first == [min(timers)[0]] and "holds the lease" in rows
-    wait(shows_timers, "the followers have timers, and the leader has the lease")
+def shown_timers(viewer):
+    """The seconds of each timer in the rows, and whether it is marked as the first to run out."""
+    rows = viewer.browser.run("[...document.querySelectorAll('.gauge')].map((one) => one.textContent)")
+    return [(float(found[2]), bool(found[1])) for row in rows
+            if (found := re.fullmatch(r"times out (first, )?in ([\d.]+) s", row))]
+
+
+def the_calm_page_stresses_no_timer_and_labels_each_thing_once(viewer):
+    viewer.reads("#peers", "holds the lease")
+    wait(lambda: len(shown_timers(viewer)) == len(viewer.peers) - 1, "each follower has a timer")
+    check(not any(is_first for _, is_first in shown_timers(viewer)), viewer.text("#peers"))
+
+    def has_one_of_each():
+        words = viewer.browser.run("player.drawing.words.map(([words]) => words)")
+        return words.count("election timer") == words.count("heartbeat") == 1
+    viewer.browser.wait("player.recording.end > 5e6")
+    wait(has_one_of_each, "the picture names one timer and one heartbeat")
+
+
+def a_row_shows_only_the_buttons_that_apply_and_keeps_the_focus(viewer):
+    leader, _ = viewer.agreed_leader()
+    follower = next(peer for peer in viewer.peers if peer != leader)
+    buttons = f"""[...document.querySelectorAll("[aria-label='Peer {follower}'] button")]
+        .filter((one) => one.checkVisibility()).map((one) => one.textContent)"""
+    check(viewer.browser.run(buttons) == ["Kill", "Power off", "Freeze", "Cut off"], viewer.browser.run(buttons))
+    viewer.press(f"Freeze peer {follower}")
+    viewer.browser.wait(f"document.activeElement.ariaLabel === 'Restore peer {follower}'")
+    check(viewer.browser.run(buttons) == ["Restore"], viewer.browser.run(buttons))
+    viewer.browser.press("Enter")
+    viewer.browser.wait(f"document.activeElement.ariaLabel === 'Freeze peer {follower}'")
+
+
+def without_a_leader_the_shortest_timer_is_marked(viewer):
+    """Looks at the first step of a replay, in which the leader has just failed."""
+    viewer.browser.run("player.pause(); player.toStart()")
+    viewer.reads("#replay-position", "^1 of ")
+    timers = shown_timers(viewer)
+    check([seconds for seconds, is_first in timers if is_first] == [min(timers)[0]], timers)
 
 
 def a_click_on_an_arrow_shows_its_json(viewer):
@@ -100,6 +130,7 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
 
     viewer.press("Replay this election")
     viewer.reads("[role=status]", "^Replay: ")
+    without_a_leader_the_shortest_timer_is_marked(viewer)
     steps = viewer.replay_steps()
     check(f"Peer {old}, the leader, has lost its power" in steps[0][0], steps[0])
     calls = [(call["rpc"], call["from"], call["to"], call.get("args") or call["reply"]) for _, call in steps if call]
@@ -244,8 +275,9 @@ def the_open_page_shows_the_next_playground_on_its_port(viewer):
 if __name__ == "__main__":
     run_with_three_and_five_peers(
         everything_fits_on_a_projector, the_calm_page_says_that_timeouts_are_random,
-        each_follower_shows_its_timer_and_one_is_first, a_click_on_an_arrow_shows_its_json,
+        the_calm_page_stresses_no_timer_and_labels_each_thing_once, a_click_on_an_arrow_shows_its_json,
         a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed,
+        a_row_shows_only_the_buttons_that_apply_and_keeps_the_focus,
         after_kill_the_guard_skips_the_timeout, a_frozen_leader_is_replaced_and_then_follows,
         a_cut_off_leader_loses_its_lease_before_the_next_one_has_it,
         without_a_majority_the_page_says_why_the_term_does_not_climb,

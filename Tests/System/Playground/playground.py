@@ -22,10 +22,11 @@ from cluster import check  # noqa: E402, RUF100
 class Playground:
     """Runs during a `with` block, with the programs in the directory `programs`.
 
-    The system chooses the port, unless the arguments name one or `default_port` is true.
+    The system chooses the port, unless the arguments name one or `default_port` is true. `stderr` is as for Popen.
     """
 
-    def __init__(self, programs, *arguments, default_port=False):
+    def __init__(self, programs, *arguments, default_port=False, stderr=None):
+        self.stderr = stderr
         self.temporary = tempfile.TemporaryDirectory()
         self.clone = Path(self.temporary.name).resolve()
         for name in ("Sources", "tmp", ".build/release"):
@@ -39,7 +40,7 @@ class Playground:
     def __enter__(self):
         # Under nohup, the playground would inherit an ignored SIGHUP.
         self.process = subprocess.Popen(["env", "--default-signal", *self.command], stdin=subprocess.DEVNULL,
-                                        stdout=subprocess.PIPE, text=True,
+                                        stdout=subprocess.PIPE, stderr=self.stderr, text=True,
                                         env=os.environ | {"TMPDIR": str(self.clone / "tmp")})
         try:
             self.read_address()

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -197,6 +198,18 @@ def a_peer_that_is_killed_from_a_terminal_can_be_restored(programs):
         wait(lambda: len(play.state()) == 3, "all peers answer")
 
 
+def the_terminal_shows_a_peers_error_but_none_for_a_split(programs):
+    with tempfile.NamedTemporaryFile() as errors, Playground(programs, "3", stderr=errors) as play:
+        wait(lambda: play.post("/cluster/split")[0] < 300, "the network is split")
+        old = next(peer for peer, state in play.own_states().items() if state["isLeader"])
+        wait(lambda: play.own_states().get(old, {}).get("role") == "follower", "the old leader steps down")
+        play.act(old, "power-off")
+        next(play.clone.glob("tmp/*/cluster.json")).write_text("{")
+        play.act(old, "restore")
+        lines = wait(Path(errors.name).read_text, "an error is printed").splitlines()
+        check(len(lines) == 1 and lines[0].startswith(f"raftplay: peer {old}: ") and "cluster.json" in lines[0], lines)
+
+
 def wrong_usage_is_refused(programs):
     for arguments in (["2"], ["6"], ["many"], ["3", "4"], ["--page"], ["--", "sleep", "1"], ["--port"], ["--listen"]):
         status, message = failure_of(programs, *arguments)
@@ -214,6 +227,7 @@ def main():
                  it_listens_only_on_the_loopback_address, it_serves_the_lessons_once_they_are_generated,
                  no_peer_outlives_the_playground_not_even_a_frozen_one,
                  a_repeated_signal_does_not_change_an_exit_status,
+                 the_terminal_shows_a_peers_error_but_none_for_a_split,
                  a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_is_refused):
         test(sys.argv[1])
         print(test.__name__.replace("_", " "), flush=True)

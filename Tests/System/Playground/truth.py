@@ -92,6 +92,15 @@ class Truth:
             and (not is_committed or self.history.committed_terms.get(index, term) == term)
             for age, (index, term, is_committed) in enumerate(reversed(row)))
 
+    def agrees_with_caption(self, peer, text, is_warning):
+        """Whether the words below a log are true of its last entry."""
+        index, term = self.states[peer]["lastLogIndex"], self.states[peer]["lastLogTerm"]
+        if "not committed" in text:
+            return is_warning and self.history.committed_terms.get(index) != term
+        if "committed" in text:
+            return not is_warning and write_committed(self, index, term)
+        return is_warning == ("replaced" in text)
+
     def agrees_with(self, facts):
         return CHECKS[facts["kind"]](self, **facts)
 
@@ -114,10 +123,20 @@ def leader_without_majority(truth, peer, **_):
     return truth.leads(peer) and not truth.has_majority()
 
 
-def no_majority(truth, reachable, term=None, **_):
+def lacks_majority(truth, reachable):
+    return not truth.has_majority() and reachable == max(len(truth.group_of(peer)) for peer in truth.states)
+
+
+def candidate_without_majority(truth, peer, term, reachable, **_):
+    state = truth.states.get(peer, {})
+    return lacks_majority(truth, reachable) and (state.get("role"), state.get("term")) == ("candidate", term)
+
+
+def no_majority(truth, reachable, term, isTermShared, **_):
+    """The sentence also says that no election begins, so nobody may be a candidate."""
     terms = {state["term"] for state in truth.states.values()}
-    return (not truth.has_majority() and reachable == max(len(truth.group_of(peer)) for peer in truth.states)
-            and (term is None or terms == {term}))
+    return (lacks_majority(truth, reachable) and term == max(terms) and isTermShared == (len(terms) == 1)
+            and all(state["role"] == "follower" for state in truth.states.values()))
 
 
 # Faults -------------------------------------------------------------------------------------------------------------
@@ -219,15 +238,20 @@ def split_begun(truth, minority, minorityWrite, **_):
             and minorityWrite["receiver"] in minority and truth.is_uncommitted(minorityWrite))
 
 
-def split_committed(truth, majorityWrite, isStillLeader, **facts):
+def two_leaders(truth, peer, term, oldLeader, oldTerm, **_):
+    return (truth.leads(peer, term) and peer not in truth.minority and oldLeader in truth.minority
+            and oldTerm < term and truth.history.leaders.get(oldTerm, oldLeader) == oldLeader)
+
+
+def split_committed(truth, majorityWrite, **facts):
     return (split_begun(truth, **facts) and majorityWrite["receiver"] not in truth.minority
-            and write_committed(truth, **majorityWrite)
-            and (not isStillLeader or truth.leads(majorityWrite["receiver"])))
+            and write_committed(truth, **majorityWrite))
 
 
 CHECKS = {
     "calm": calm, "noLeader": no_leader, "nobodyAnswers": nobody_answers,
     "leaderWithoutMajority": leader_without_majority, "noMajority": no_majority,
+    "candidateWithoutMajority": candidate_without_majority,
     "followerFault": follower_fault, "oldLeaderFault": follower_fault,
     "leaderFault": leader_fault, "restarted": restarted,
     "missedElection": missed_election, "missedNoElection": missed_no_election, "resumed": resumed,
@@ -236,5 +260,5 @@ CHECKS = {
     "arrangingTie": arranging_tie, "tied": tied, "tieAbandoned": tie_abandoned,
     "writeSent": write_sent, "writeCommitted": write_committed, "writeUncommitted": write_uncommitted,
     "writeLost": write_lost, "writeReplaced": write_replaced,
-    "splitBegun": split_begun, "splitCommitted": split_committed,
+    "splitBegun": split_begun, "twoLeaders": two_leaders, "splitCommitted": split_committed,
 }

@@ -35,13 +35,18 @@ class Viewer:
     def button(name):
         return f"[...document.querySelectorAll('button')].find((one) => (one.ariaLabel ?? one.textContent) === {name!r})"
 
+    def wait_for_button(self, name):
+        """A peer's row changes its buttons only when the page has heard of the peer's fault."""
+        self.browser.wait(f"{self.button(name)}.checkVisibility()")
+
     def click(self, name):
+        self.wait_for_button(name)
         box = self.browser.run(f"{self.button(name)}.getBoundingClientRect().toJSON()")
-        check(box["width"] > 0, f"{name} is visible")
         self.browser.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
 
     def press(self, name):
         """Reaches a button with the Tab key, and presses Enter."""
+        self.wait_for_button(name)
         for _ in range(80):
             if self.browser.run(f"document.activeElement === {self.button(name)}"):
                 self.browser.press("Enter")
@@ -64,6 +69,11 @@ class Viewer:
         """For each peer, the entries in its row as (index, term, is committed), read from their accessible names."""
         return {peer: [parse_entry(name) for name in self.browser.run(entry_names(peer))] for peer in self.peers}
 
+    def resize(self, width, height):
+        self.browser.resize(width, height)
+        # Until the next frame, the page still has the layout of the previous size.
+        self.browser.run("new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))")
+
     def replay_steps(self):
         """Steps through a replay from its start, and returns the sentence and the datagram of each step."""
         self.browser.run("player.pause(); player.toStart()")
@@ -82,6 +92,10 @@ class Viewer:
         if len(sys.argv) > 2:
             time.sleep(after)
             self.browser.picture(f"{sys.argv[2]}/{name}-{len(self.peers)}.png", whole=False)
+
+
+# A script for the words below each peer's log, each with whether it has the warning colour.
+LOG_CAPTIONS = "[...document.querySelectorAll('.log-row p')].map((one) => [one.textContent, one.matches('.notable')])"
 
 
 def entry_names(peer):
