@@ -78,7 +78,7 @@ function describeLog(entries) {
   const { index, status } = entries.at(-1);
   if (status === "known") return `committed up to entry ${index}`;
   if (status === "unknownHere") return `does not know yet that entry ${index} is committed`;
-  if (status === "onMajority") return `knows of no commit of entry ${index} yet`;
+  if (status === "onMajority") return `does not know yet whether entry ${index} is committed`;
   const first = entries.find((entry) => entry.status === "uncommitted").index;
   return first === index ? `entry ${index} is not committed` : `not committed: ${first} to ${index}`;
 }

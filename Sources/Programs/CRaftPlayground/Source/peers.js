@@ -88,8 +88,10 @@ class PeerPanel {
   /** Shows the states of the peers at a time, which may be in the past. */
   showStates(states, time) {
     // While a leader can be reached, its next heartbeat resets the timers, so it does not matter which is the shortest.
-    const isRacing = (peer) => (
-      !hasReachableLeader(states) && reachesMajority(states, peer) && states[peer].timer !== null);
+    // Once there is a candidate, no other peer can be the first.
+    const hasCandidate = states.some(({ role }, peer) => role === "candidate" && reachesMajority(states, peer));
+    const isRaceOpen = !hasReachableLeader(states) && !hasCandidate;
+    const isRacing = (peer) => isRaceOpen && reachesMajority(states, peer) && states[peer].timer !== null;
     const deadlines = states.map(({ timer }, peer) => (isRacing(peer) ? timer : Infinity));
     const first = deadlines.indexOf(Math.min(...deadlines));
     states.forEach((state, peer) => {

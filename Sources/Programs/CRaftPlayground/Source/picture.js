@@ -55,17 +55,20 @@ class PlaygroundDrawing extends PlaygroundLanes {
   labelDatagram() {}
 
   /** Live, each label appears only once. It stays with its arrow until that leaves the picture, and then goes to the
-      newest such arrow, so that it does not jump with every heartbeat. */
+      newest such arrow, so that it does not jump with every heartbeat. A replay labels each of its steps. */
   labelArrows(selected) {
     const keyOf = (datagram) => `${datagram.kind} ${termOf(datagram)} ${this.labelOf(datagram)}`;
     const hasLabel = (datagram) => this.labelTimes.get(keyOf(datagram)) === datagram.at;
     const rank = (datagram) => (datagram === selected ? 0 : hasLabel(datagram) ? 1 : 2);
     const length = ({ from, to }) => Math.abs(to - from);
-    const captions = this.captions.filter(([datagram, [x]]) => x >= this.plot.left && !this.isRefusedForOldLog(datagram))
+    const captions = this.captions
+      .filter(([datagram, [x]]) => x >= this.plot.left && !this.isRefusedForOldLog(datagram))
       .sort(([one], [other]) => rank(one) - rank(other) || other.at - one.at || length(other) - length(one));
     this.labelTimes.clear();
+    // The only copy of a label must not end up to the left of the picture.
+    this.keepFree(-this.width, 0, this.width, this.height);
     for (const [datagram, ...place] of captions) {
-      if (!this.recording.isReplay && this.labelTimes.has(keyOf(datagram))) continue;
+      if (this.recording.isReplay ? hasLabel(datagram) : this.labelTimes.has(keyOf(datagram))) continue;
       if (this.labelArrow(datagram, ...place)) this.labelTimes.set(keyOf(datagram), datagram.at);
     }
   }

@@ -111,28 +111,26 @@ class PlaygroundLanes extends Drawing {
 
   /** Shades a peer's lane while the peer is cut off, or in a minority. */
   drawSpans() {
-    const { colours, recording } = this;
+    const { colours, unit, recording } = this;
     const lookOf = (state) => isSeparated(state) && (state.fault === "cut-off" ? "cutOff" : "minority");
     recording.peers.forEach((_, peer) => {
       for (const [{ look }, from, to] of this.visible(spansOf(recording, peer, lookOf, recording.begin))) {
         this.box(from, this.topOf(peer), to - from, this.laneHeight, colours.paused, 0.22);
-        if (look === "cutOff") this.nameShade("cut off", peer, from);
+        if (look === "cutOff") this.nameSpan("cut off", from, this.topOf(peer) + 27 * unit);
       }
     });
+    for (const [{ walls, firstLane }, from] of this.visible(splitSpans(recording))) {
+      this.nameSpan("network split", from, this.topOf(walls.at(-1)) + 11 * unit);
+      this.nameSpan("in the minority", from, this.topOf(firstLane) + 27 * unit);
+    }
   }
 
-  nameShade(words, lane, from) {
-    const { unit } = this;
-    this.label(words, Math.max(from, this.plot.left) + 6 * unit, this.topOf(lane) + 27 * unit, this.colours.ink);
-  }
+  nameSpan(words, from, y) { this.label(words, Math.max(from, this.plot.left) + 6 * this.unit, y, this.colours.ink); }
 
   drawWalls() {
-    const { colours, unit, plot } = this;
-    for (const [{ walls, firstLane }, from, to] of this.visible(splitSpans(this.recording))) {
+    const { colours, unit } = this;
+    for (const [{ walls }, from, to] of this.visible(splitSpans(this.recording))) {
       for (const wall of walls) this.box(from, this.topOf(wall) - 2.5 * unit, to - from, 5 * unit, colours.ink);
-      const left = Math.max(from, plot.left) + 6 * unit;
-      this.label("network split", left, this.topOf(walls.at(-1)) + 11 * unit, colours.ink);
-      this.nameShade("in the minority", firstLane, from);
     }
   }
 
