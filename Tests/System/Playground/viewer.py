@@ -11,7 +11,7 @@ from playground import TOP, Playground
 sys.path.insert(0, str(TOP / "Tests/System/Page"))
 
 from browser import Browser, find_browser  # noqa: E402, RUF100
-from cluster import check, wait  # noqa: E402, RUF100
+from cluster import wait  # noqa: E402, RUF100
 
 
 class Viewer:

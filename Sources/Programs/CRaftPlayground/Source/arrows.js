@@ -23,7 +23,9 @@ function parseDatagrams(records, peers) {
   const logs = new Map();
   /** For each of the playground's writes, the sequence number of the first datagrams that carry it. */
   const firstSends = new Map();
+  let sides = sidesOf(records.find(({ experiments }) => experiments)?.experiments ?? {}, peers);
   return records.map((record) => {
+    if (record.experiments) sides = sidesOf(record.experiments, peers);
     for (const entry of record.log?.entries ?? []) knownEntries.set(`${entry.index} ${entry.term}`, entry);
     if (record.log) logs.set(record.peer ?? record.from, record.log);
     if (record.datagram === undefined) return record;
@@ -35,6 +37,7 @@ function parseDatagrams(records, peers) {
       entries: (says.args?.entries ?? []).map(({ index, term }) => (
         knownEntries.get(`${index} ${term}`) ?? { index, term })),
     };
+    Object.assign(datagram, wallsOnWay(sides, datagram));
     if (says.reply) datagram.request = requests.get(`${says.seq} ${record.to} ${record.from}`);
     else requests.set(`${says.seq} ${record.from} ${record.to}`, datagram);
     const write = (datagram.request ?? datagram).entries.at(-1)?.write;

@@ -19,7 +19,7 @@ const PLAYGROUND_KEYS = {
 
 const PLAYGROUND_NOTES = {
   "The picture.": "Time runs from left to right, and is stretched at each arrow. A thick line between two lanes is a "
-    + "split of the network. The figures that the sentences cite are those of the Raft paper.",
+    + "split of the network.",
   "The logs.": "Each box is an entry, with its index above it and its term inside. A box gets its ✓ when that "
     + "peer knows that the entry is committed. A follower learns of a commit from the next heartbeat.",
   "Random timeouts.": "Each follower draws a new timeout between 3.3 and 5 s at every heartbeat. If all timeouts were "
@@ -92,7 +92,7 @@ function buildFooter({ hasLessons }) {
     ? [element("a", { href: "lessons/index.html", target: "_blank" }, "Lessons about Raft")]
     : ["For lessons, run ", element("code", {}, "swift run raftsim --stories lessons"), " and reload."];
   page.source.append(
-    element("span", {}, "Click an arrow to read its datagram."),
+    element("span", {}, "Click an arrow to read it. Time is not to scale. Figure 2 is in the Raft paper."),
     element("span", {}, ...lessons));
 }
 

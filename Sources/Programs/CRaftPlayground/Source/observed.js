@@ -117,8 +117,7 @@ class ObservedRecording extends Recording {
     }
     if (datagram.isShown) {
       const arrives = loss ? undefined : at + FLIGHT_TIME;
-      const way = wallsOnWay(this.latestStates, datagram);
-      this.datagrams.push({ ...datagram, ...way, index: this.datagrams.length, arrives });
+      this.datagrams.push({ ...datagram, index: this.datagrams.length, arrives });
     }
     if (loss) return;
     if (kind === "voteReply") this.countVote(datagram);

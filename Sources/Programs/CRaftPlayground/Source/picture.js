@@ -60,10 +60,11 @@ class PlaygroundDrawing extends PlaygroundLanes {
     const keyOf = (datagram) => `${datagram.kind} ${termOf(datagram)} ${this.labelOf(datagram)}`;
     const hasLabel = (datagram) => this.labelTimes.get(keyOf(datagram)) === datagram.at;
     const rank = (datagram) => (datagram === selected ? 0 : hasLabel(datagram) ? 1 : 2);
-    const length = ({ from, to }) => Math.abs(to - from);
+    const length = ([, start, end]) => Math.abs(end[1] - start[1]);
     const captions = this.captions
       .filter(([datagram, [x]]) => x >= this.plot.left && !this.isRefusedForOldLog(datagram))
-      .sort(([one], [other]) => rank(one) - rank(other) || other.at - one.at || length(other) - length(one));
+      .sort((one, other) => length(other) - length(one))
+      .sort(([one], [other]) => rank(one) - rank(other) || other.at - one.at);
     this.labelTimes.clear();
     // The only copy of a label must not end up to the left of the picture.
     this.keepFree(-this.width, 0, this.width, this.height);

@@ -3,6 +3,9 @@
    Wall 2 stands above lane 2, between the second peer and the third. A minority in the middle of the picture has a wall
    on each side. */
 
+/** Returns the part of each peer's state that says on which side it is. */
+function sidesOf(experiments, peers) { return peers.map((id) => ({ isInMinority: isInMinority(experiments, id) })); }
+
 /** Returns the walls between peers with these states, from top to bottom. */
 function wallsOf(states) {
   return [...states.keys()].filter((lane) => lane > 0 && !areOnSameSide(states[lane - 1], states[lane]));
@@ -20,7 +23,7 @@ function wallsOnWay(states, { from, to }) {
 function splitSpans({ experimentRecords, peers, end }) {
   const spans = [];
   for (const { at, experiments } of experimentRecords) {
-    const states = peers.map((id) => ({ isInMinority: isInMinority(experiments, id) }));
+    const states = sidesOf(experiments, peers);
     const walls = wallsOf(states);
     if (spans.at(-1)?.walls.join() === walls.join()) continue;
     if (spans.length) spans.at(-1).to = at;
