@@ -23,9 +23,10 @@ struct CommandLineTests {
     }
 
     private static let list =
-        "the commands are init, invite, join, update, leave, "
-        + "state, leader, wait, transfer, drain, undrain, rehearse, members, recover, vouch, pause, resume, watch, "
-        + "history, metrics, get, put, delete, keys, export, import, lead, check, serve, keygen, completions"
+        "the commands are state, leader, wait, watch, history, check, metrics, serve, "
+        + "transfer, drain, undrain, rehearse, pause, resume, "
+        + "init, invite, join, update, members, leave, keygen, recover, vouch, "
+        + "get, put, delete, keys, export, import, lead, completions"
     private static let usage =
         "usage: raftctl [--config FILE] [--cluster NAME] [--key-file FILE]\n"
         + "               [--timeout TIME] [--json] COMMAND"

@@ -184,7 +184,7 @@ struct StateTests {
             })
         let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[1].hasSuffix("  \(ElectionCause.timeout)"))
-        #expect(lines[2].hasSuffix("  \(ElectionCause.silent)"))
+        #expect(lines[2].hasSuffix("  the previous leader stopped answering"))
     }
 
     @Test("colour codes do not change the alignment of the state table")

@@ -106,5 +106,5 @@ extension ClusterRequestHandler {
 
 extension StateReport {
     /// Whether the peer knows a leader and still hears from it.
-    var hearsLeader: Bool { leader.map { !silentMembers.contains($0) } ?? false }
+    fileprivate var hearsLeader: Bool { leader.map { !silentMembers.contains($0) } ?? false }
 }
