@@ -16,7 +16,7 @@ package import RaftWire
 package enum LeaderAgreement: Hashable, Sendable {
     /// A majority of the members, including the leader itself, agree on this leader and term.
     ///
-    /// `peers` is the number of members that agree.
+    /// `peers` is the number of members that agree, without those that have given up on the leader.
     case leader(LeaderAndTerm, peers: Int)
 
     /// Fewer than a majority of the members replied.
@@ -53,7 +53,8 @@ extension ClusterView {
         if let conflict = multipleLeadersInOneTerm { return conflict }
         let named = reports.compactMap(\.leaderAndTerm)
         if let agreed = reports.agreedLeader(quorum: quorum) {
-            return .leader(agreed, peers: named.count { $0 == agreed })
+            let count = reports.count { $0.leaderAndTerm == agreed && !$0.hasGivenUpOnLeader }
+            return .leader(agreed, peers: count)
         }
         guard !named.isEmpty else { return .noLeaderKnown }
         let majority = named.first { candidate in named.count { $0 == candidate } >= quorum }

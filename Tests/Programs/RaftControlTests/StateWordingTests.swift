@@ -235,6 +235,14 @@ struct StateWordingTests {
         #expect(count("without a leader because", in: lines) == 0)
     }
 
+    @Test("a follower that has given up on the leader does not count as agreeing")
+    func lostLeaderInSummary() throws {
+        let lines = try view([.leads(4), .follows(1, 4), .follows(1, 4)]).withModifiedReports {
+            $0.hasLostLeader = $0.id == NodeID(3)
+        }.tableLines(plain)
+        #expect(count("peer 1 leads term 4; 2 of 3 peers agree", in: lines) == 1)
+    }
+
     @Test("a table wraps a column that has 20 characters of room, and moves a narrower one down")
     func wrappedColumn() {
         let table = Table(

@@ -257,6 +257,13 @@ package struct StateReport: Hashable, Sendable {
 
     package var isLeader: Bool { role == .leader }
 
+    /// Whether the peer names a leader in which it no longer believes.
+    ///
+    /// A peer of an earlier release only reports that its leader is silent.
+    package var hasGivenUpOnLeader: Bool {
+        hasLostLeader || silentMembers.contains { $0 == leader }
+    }
+
     package init(
         id: NodeID, role: Role, term: Term, leader: NodeID?, votedFor: NodeID?,
         commitIndex: LogIndex, lastLog: LogPosition, cause: String? = nil, lease: Duration? = nil,

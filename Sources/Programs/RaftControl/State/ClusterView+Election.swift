@@ -39,11 +39,6 @@ extension StateReport {
             : describeElection(cause, hasGivenWay: hasLeaderGivenWay)
     }
 
-    /// Whether the peer names a leader in which it no longer believes.
-    ///
-    /// A peer of an earlier release only reports that its leader is silent.
-    fileprivate var hasGivenUpOnLeader: Bool { hasLostLeader || (leader != nil && !hearsLeader) }
-
     /// The peer's `cause`, unless that explains the election of a leader that is lost by now.
     fileprivate var currentCause: String? { hasGivenUpOnLeader ? nil : cause }
 }
