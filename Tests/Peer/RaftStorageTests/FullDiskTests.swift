@@ -9,9 +9,6 @@ final class SmallDisk {
     let path = FileManager.default.temporaryDirectory
         .appending(path: "raft-small-disk-\(UInt64.random(in: 0...UInt64.max))").path
 
-    /// Whether the current user may mount a tmpfs on this machine.
-    static let isPossible = (try? SmallDisk(bytes: 4096)) != nil
-
     init(bytes: Int) throws {
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
         try run("mount", "-t", "tmpfs", "-o", "size=\(bytes)", "raft-tests", path)
@@ -37,9 +34,7 @@ final class SmallDisk {
     }
 }
 
-@Suite(
-    "A disk that is really full",
-    .enabled(if: SmallDisk.isPossible, "only who may mount a file system can fill a small one"))
+@Suite("A disk that is really full", .needsRight(to: .mount))
 struct FullDiskTests {
     private func isFull(_ error: any Error) -> Bool {
         guard case .failed(let refusal) = error as? StorageError else { return false }

@@ -19,10 +19,6 @@ final class FakeMachine {
     /// The directory in which the fake programs keep their state.
     static let state = "/run/fake"
 
-    /// Whether the tests have the rights and the programs for a fake machine.
-    static let isAvailable =
-        (try? runInShell("unshare --mount --net ip link add name lan type veth")) != nil
-
     private var peerProcess: ChildProcess?
 
     init() throws {
@@ -233,11 +229,5 @@ extension FakeMachine {
         try SetupExecutor(installation: installation, context: commandContext("join"))
             .run(.joining(invitation, setup, on: facts))
         try saveRecord(Self.record(of: Array(1...count)))
-    }
-}
-
-extension Trait where Self == ConditionTrait {
-    static var needsFakeMachine: Self {
-        .enabled(if: FakeMachine.isAvailable, "needs root, ip and unshare")
     }
 }

@@ -8,7 +8,9 @@ import Testing
 
 /// In these tests, `$` marks a call of `systemctl`, and `+`, `~` and `-` mark a file that a command
 /// has created, changed or removed.
-@Suite("raftctl init, invite, join, update and leave on a fake machine", .needsFakeMachine)
+@Suite(
+    "raftctl init, invite, join, update and leave on a fake machine", .needs("ip"),
+    .needsRight(to: .createNamespaces), .needsRight(to: .configureNetwork))
 struct SetupCommandTests {
     /// Fake peers whose leader runs a service that is proven.
     static var serving: FakePeers.State {

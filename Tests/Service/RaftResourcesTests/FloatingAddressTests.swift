@@ -5,7 +5,9 @@ import Testing
 
 @testable import RaftResources
 
-@Suite("Floating addresses on the interfaces of a real kernel", .needsRoot, .needs("ip"))
+@Suite(
+    "Floating addresses on the interfaces of a real kernel", .needs("ip"),
+    .needsRight(to: .createNamespaces), .needsRight(to: .configureNetwork))
 struct FloatingAddressTests {
     /// Returns a machine with a cable between `eth0` and `eth1`, which have these addresses.
     private static func machine(eth0: [String], eth1: [String] = []) throws -> FakeMachine {

@@ -4,7 +4,7 @@ import Testing
 @testable import RaftResources
 
 /// The states in these tests are those that systemd 252 reports.
-@Suite("The units that a service requires", .needsRoot)
+@Suite("The units that a service requires", .needsRight(to: .createNamespaces))
 struct RequiredUnitsTests {
     /// Predicts the start of `app`, for which every unit that is not in `others` is missing.
     private static func predict(

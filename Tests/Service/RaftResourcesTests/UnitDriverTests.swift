@@ -5,7 +5,9 @@ import Testing
 
 @testable import RaftResources
 
-@Suite("How the guard's requests reach systemd, and what the guard learns", .needsRoot)
+@Suite(
+    "How the guard's requests reach systemd, and what the guard learns",
+    .needsRight(to: .createNamespaces))
 struct UnitDriverTests {
     @Test(
         "a unit's gate and variables exist from its start to its stop, and systemd gets each order")

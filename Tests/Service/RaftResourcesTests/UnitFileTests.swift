@@ -3,7 +3,9 @@ import Testing
 
 @testable import RaftResources
 
-@Suite("What the files of this machine mean for a unit's gate and start", .needsRoot)
+@Suite(
+    "What the files of this machine mean for a unit's gate and start",
+    .needsRight(to: .createNamespaces))
 struct UnitFileTests {
     @Test("a file exposes a root gate if another user may change it, or anything that leads to it")
     func exposure() async {

@@ -4,7 +4,8 @@ import Testing
 
 @testable import RaftResources
 
-@Suite("Which units are killed, and what a kill may leave behind", .needsRoot)
+@Suite(
+    "Which units are killed, and what a kill may leave behind", .needsRight(to: .createNamespaces))
 struct UnitKillTests {
     private struct Case {
         let settings: Settings

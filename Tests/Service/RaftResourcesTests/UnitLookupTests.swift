@@ -3,7 +3,9 @@ import Testing
 
 @testable import RaftResources
 
-@Suite("What raftd and raftctl find out about the units of this machine", .needsRoot)
+@Suite(
+    "What raftd and raftctl find out about the units of this machine",
+    .needsRight(to: .createNamespaces))
 struct UnitLookupTests {
     @Test("a unit is found by its alias, and one that raftd could not start or kill is refused")
     func installed() async {

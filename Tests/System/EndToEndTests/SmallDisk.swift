@@ -3,9 +3,6 @@ import RaftTesting
 
 /// A small tmpfs that a test can fill up, and that is unmounted when this object is released.
 final class SmallDisk: Sendable {
-    /// Whether the current user may mount a tmpfs on this machine.
-    static let isAvailable = (try? SmallDisk()) != nil
-
     let path: String
 
     /// Mounts an empty file system of this size.

@@ -11,8 +11,8 @@ import Testing
 /// that a test fills.
 ///
 /// Creating one moves the calling thread into new mount and network namespaces, so the test cannot
-/// reach the real systemd, control groups or interfaces. That needs root. The thread never returns
-/// to its old namespaces, so the test must be an exit test, and must not suspend.
+/// reach the real systemd, control groups or interfaces. The thread never returns to its old
+/// namespaces, so the test must be an exit test, and must not suspend.
 struct FakeMachine {
     /// The id of the first process of ``run(_:)``, which is above the id of any real process.
     static let firstProcess: UInt64 = 5_000_000

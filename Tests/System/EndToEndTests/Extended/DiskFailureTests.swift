@@ -7,9 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite(
         "A disk that fails",
-        .enabled(
-            if: SystemCallTrace.isAvailable && ProcessID.isRoot,
-            "needs strace, and the right to attach it (root)"))
+        .needsStrace, .needsRight(to: .trace))
     struct DiskFailureTests {
         @Test(
             "after a disk write fails, raftd stops the service gracefully, logs the error, and exits with 74"

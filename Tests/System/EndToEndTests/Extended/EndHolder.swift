@@ -6,8 +6,8 @@ import Testing
 /// Keeps a killed process from disappearing, as if it were waiting for a busy disk.
 ///
 /// A tracer stops the process at its exit (`PTRACE_SEIZE` with `PTRACE_O_TRACEEXIT`), and the
-/// process ends only when the tracer does. This needs `python3`. It also needs root, because the
-/// process is not a child of the tracer.
+/// process ends only when the tracer does. This needs `python3`. It also needs the right to trace
+/// a process that is not a child of the tracer.
 final class EndHolder {
     private var tracer: ChildProcess?
 

@@ -8,7 +8,7 @@ import Testing
 extension RealProcesses {
     @Suite(
         "The order of system calls",
-        .enabled(if: SystemCallTrace.isAvailable, "needs strace (apt-get install strace)"))
+        .needsStrace)
     struct FlushOrderTests {
         @Test("a peer neither grants a vote nor leads before the vote is flushed")
         func flushThenSend() throws {
@@ -32,7 +32,9 @@ extension RealProcesses {
             #expect(promises.filter { !$0.isFlushedBefore }.map(\.promise) == [])
         }
 
-        @Test("a peer whose flush fails sends no vote, logs the error, and exits with status 74")
+        @Test(
+            "a peer whose flush fails sends no vote, logs the error, and exits with status 74",
+            .needsRight(to: .trace))
         func failedFlush() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 3))
             try cluster.peers[0].start()

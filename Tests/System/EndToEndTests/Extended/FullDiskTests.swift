@@ -7,7 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite(
         "A full disk",
-        .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
+        .needsRight(to: .mount))
     struct FullDiskTests {
         @Test(
             "on a full disk, a new peer exits with status 74, and it starts normally once there is space"

@@ -55,7 +55,7 @@ extension RealProcesses {
 
         @Test(
             "when raftd dies, the guard also kills descendants of the service that run as another user",
-            .needsRoot, .needs("su"))
+            .needsRight(to: .switchUser), .needs("su"))
         func deathOfAnotherUser() throws {
             try death(
                 script: "chmod 777 $0; exec su nobody -s /bin/bash -c "

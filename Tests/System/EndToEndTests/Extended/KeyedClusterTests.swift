@@ -255,7 +255,7 @@ extension RealProcesses {
 
         @Test(
             "other processes of the same user cannot read the memory of a peer that has keys",
-            .needsRoot, .needs("setpriv"))
+            .needsRight(to: .switchUser), .needs("setpriv"))
         func memory() throws {
             for (keys, owner) in [([], "65534"), ([TestKey.old], "0")] {
                 var plan = ClusterPlan(raftd, peers: 1)

@@ -177,7 +177,7 @@ extension RealProcesses {
 
         @Test(
             "the service is not restarted while its killed predecessor is still exiting",
-            .needsRoot,
+            .needsRight(to: .trace),
             .needs("python3"))
         func slowEnd() throws {
             let stage = try GuardedPeer("echo $$ >child; exec sleep 1000")
@@ -197,7 +197,7 @@ extension RealProcesses {
 
         @Test(
             "dropping a ChildProcess waits only about a second for a process that is stuck while exiting",
-            .needsRoot, .needs("python3"))
+            .needsRight(to: .trace), .needs("python3"))
         func endlessChild() throws {
             let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
             let holder = try EndHolder(child.id)

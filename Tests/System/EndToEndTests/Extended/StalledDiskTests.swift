@@ -7,7 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite(
         "Stalled disks",
-        .enabled(if: SystemCallTrace.isAvailable, "needs strace (apt-get install strace)"))
+        .needsStrace, .needsRight(to: .trace))
     struct StalledDiskTests {
         /// Makes every flush of a peer hang until the returned process is released.
         private func stall(_ id: NodeID, of cluster: Cluster) throws -> ChildProcess {

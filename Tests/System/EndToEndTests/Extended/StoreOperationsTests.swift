@@ -44,7 +44,7 @@ extension RealProcesses {
         @Test(
             "the store stays linearizable when a peer's disk fills up, and the peer recovers once there is space",
             .long,
-            .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
+            .needsRight(to: .mount))
         func fullDisks() throws {
             var disks: [NodeID: SmallDisk] = [:]
             for id in UInt64(1)...3 { disks[NodeID(id)] = try SmallDisk(kibibytes: 32_768) }

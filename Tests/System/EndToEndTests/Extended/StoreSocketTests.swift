@@ -58,7 +58,7 @@ extension RealProcesses {
 
         @Test(
             "another user's process may use the store's socket only if the service started that process",
-            .needsRoot,
+            .needsRight(to: .switchUser),
             .needs("curl", "setpriv"))
         func otherUser() throws {
             let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"

@@ -2,6 +2,14 @@ import RaftPOSIX
 import Raft
 import RaftTesting
 import RaftWire
+import Testing
+
+extension Trait where Self == ConditionTrait {
+    /// Skips a test unless `strace` is installed, and may trace a program that it starts.
+    static var needsStrace: Self {
+        .enabled(if: SystemCallTrace.isAvailable, "needs strace (apt-get install strace)")
+    }
+}
 
 /// The system calls of one peer, recorded by `strace`.
 struct SystemCallTrace {
