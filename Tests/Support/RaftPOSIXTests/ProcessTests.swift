@@ -225,8 +225,10 @@ struct StandardStreamTests {
             let writer = pipe.takeWriter()
             dup2(writer.rawValue, STDERR_FILENO)
             while StandardStream.error.tryWrite(String(repeating: "x", count: 4_096)) {}
+            // A full pipe has room again only after a whole page has been read.
+            let pageSize = sysconf(CInt(_SC_PAGESIZE))
             let late = LaunchConfiguration(
-                "sh", ["-c", "sleep 0.05; head -c 9000 <&3 >/dev/null"],
+                "sh", ["-c", "sleep 0.05; head -c \(2 * pageSize) <&3 >/dev/null"],
                 inheritedDescriptors: [reader.rawValue])
             let child = try ChildProcess(late)
             let isTaken = StandardStream.error.tryWrite("the last line\n", within: .seconds(30))

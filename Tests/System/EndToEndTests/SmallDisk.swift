@@ -1,3 +1,4 @@
+import Glibc
 import RaftPOSIX
 import RaftTesting
 
@@ -6,7 +7,9 @@ final class SmallDisk: Sendable {
     let path: String
 
     /// Mounts an empty file system of this size.
-    init(kibibytes: Int = 256) throws {
+    ///
+    /// The default depends on the page size, because even the smallest file takes a whole page.
+    init(kibibytes: Int = 64 * sysconf(CInt(_SC_PAGESIZE)) / 1_024) throws {
         let name = UInt64.random(in: 0..<1 << 48)
         path = "/tmp/raft-disk-\(name)"
         try Self.run("mkdir", path)
