@@ -72,7 +72,8 @@ usage: $script [start] [N] [-- COMMAND...]
        $script uninstall [--prefix DIR]
            remove what install has put there
        $script package [FILE]
-           make a Debian package or, if FILE ends in .tar.gz, an archive
+           make a Debian package, or an archive if FILE ends in .tar.gz or
+           this machine has no dpkg
 
 ID is the id of a peer, or the word "leader" or "follower".
 restart and resize also apply your edits of cluster.json.

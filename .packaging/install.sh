@@ -21,8 +21,8 @@ usage() {
 usage: $me install [--prefix DIR] [--from DIR]   programs, manual pages, completions,
                           systemd units, alerts and a dashboard (default prefix /usr/local)
        $me uninstall [--prefix DIR]              remove what install has put there
-       $me package [--from DIR] [FILE]           make a Debian package or, if FILE ends
-                          in .tar.gz, an archive for machines without dpkg
+       $me package [--from DIR] [FILE]           make a Debian package, or an archive if
+                          FILE ends in .tar.gz or this machine has no dpkg
        $me build                                 only build the programs
 --from DIR uses the programs in DIR instead of building a new release.
 EOF

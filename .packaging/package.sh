@@ -54,7 +54,6 @@ EOF
 
 make_debian_package() {
     local version=$1 file=$2 root=$3 maintainer part
-    command -v dpkg-deb >/dev/null || refuse 69 "needs dpkg-deb, from the package dpkg"
     maintainer=$(git -C "$top" log -1 --format='%an <%ae>' 2>/dev/null || printf 'raft <root@localhost>')
     # shellcheck disable=SC2034
     prefix=/usr zsh_place=vendor-completions
@@ -101,12 +100,28 @@ make_archive() {
     tar --create --gzip --file "$file" --directory "$root" --owner=0 --group=0 --sort=name "$name"
 }
 
+has_dpkg() { command -v dpkg >/dev/null && command -v dpkg-deb >/dev/null; }
+
+# Prints the file name for version `$1`: that of a Debian package, or that of an archive on a machine without dpkg.
+default_file() {
+    if has_dpkg; then
+        say "raft_$1_$(dpkg --print-architecture).deb"
+    else
+        say "raft-$1-linux-$(uname -m).tar.gz"
+    fi
+}
+
 make_package() {
     local version file root
     ((${#rest[@]} <= 1)) || misused "package takes one file, but got \"${rest[1]}\""
+    file=${rest[0]:-}
+    # Check this first, because the build takes minutes.
+    if [[ -n $file && $file != *.tar.gz ]] && ! has_dpkg; then
+        refuse 69 "a Debian package needs dpkg, which is not installed; for an archive, name a file that ends in .tar.gz"
+    fi
     find_programs
     version=$(version_of_programs)
-    file=${rest[0]:-raft_${version}_$(dpkg --print-architecture).deb}
+    file=${file:-$(default_file "$version")}
     root=$(mktemp -d)
     # shellcheck disable=SC2064
     trap "rm -rf -- '$root'" EXIT
