@@ -167,6 +167,20 @@ link_units() {
     if has_systemd; then "${link[@]}"; else say "Next, as root: ${link[*]}"; fi
 }
 
+# sudo replaces PATH with its setting secure_path, which lacks /usr/local/bin on RHEL. `sudo -V` prints that setting
+# only for root, and never asks for a password.
+warn_of_sudo_path() {
+    local secure_path directories directory
+    secure_path=$(sudo -V 2>/dev/null | sed -n "s/^Value to override user's .PATH with: //p") || true
+    if [[ -z $secure_path ]]; then return; fi
+    IFS=: read -ra directories <<<"$secure_path"
+    for directory in "${directories[@]}"; do
+        if [[ $directory/raftctl -ef $prefix/bin/raftctl ]]; then return; fi
+    done
+    say "Warning: sudo does not search $prefix/bin. Type \"sudo $prefix/bin/raftctl\" instead"
+    say "of \"sudo raftctl\", or run visudo and add that directory to secure_path."
+}
+
 install_all() {
     take_nothing
     prefix=${prefix:-/usr/local}
@@ -182,6 +196,7 @@ install_all() {
     fi
     link_units
     if has_systemd; then warn_of_disabled_peers; fi
+    warn_of_sudo_path
     name_next_step
 }
 
