@@ -177,6 +177,17 @@ computing_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --filter "$com
 
 clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip "$computing"; }
 
+# Checks that tests are skipped, and do not fail, if root has only the capabilities of a default Docker container.
+# The step clock-tests runs the same tests with all rights.
+unprivileged_tests() {
+    local capabilities=-all,+audit_write,+chown,+dac_override,+fowner,+fsetid,+kill,+mknod,+net_bind_service
+    capabilities+=,+net_raw,+setfcap,+setgid,+setpcap,+setuid,+sys_chroot
+    RAFT_LONG_TESTS=1 RAFT_OPTIMIZE=1 run_tests setpriv --bounding-set "$capabilities" --inh-caps -all \
+        swift test "${strict[@]}" --skip-build --filter '^RaftResourcesTests|SetupCommandTests|[Ff]ullDisk' |
+        grep -avF 'needs the right to'
+    grep -qF 'needs the right to' "$state/$step.output" || fail "no test has noticed that it lacks a right"
+}
+
 # Runs the README's plain command. It skips the long tests, and must end by saying so and by giving the failover time.
 core_tests() {
     RAFT_LONG_TESTS=0 readme_command 'swift test' | grep -vF 'takes long; RAFT_LONG_TESTS=1 runs it'
