@@ -1,32 +1,26 @@
 #!/usr/bin/env python3
-"""Follows "Run a service that has data" with Debian's dnsmasq and Redis, through failovers and power cuts.
+"""Follows "Keep a stale copy from starting" with Debian's Redis, and takes it through faults and changes.
 
 usage: data.py BIN DEB...    (a directory with raftd, raftctl and raftsim, or a Debian package of them; and the
-                              packages that .ci/tools.sh downloads for the tools debs and dnsmasq-debs)
+                              packages that .ci/tools.sh downloads for the tool debs)
 
-The machines use the dnsmasq-base of this one, and the DHCP client is its busybox. A power cut ends all processes, but
-does not lose the page cache. Skipped, with a message, if such machines cannot be made.
+Skipped, with a message, if such machines cannot be made.
 """
 
 import itertools
-import os
 import re
 import socket
-import subprocess
 import sys
 import threading
 import time
 
-from hosts import Host, Manual, call, run_steps
-from start import ADDRESS, Start, has_address
+from hosts import call, run_steps
+from recipes import Site, append
+from start import ADDRESS
 from systemd import check, wait
 
-LEASES = "Keep a little data in the store"
 STALE = "Keep a stale copy from starting"
 OVERRIDE = "Override the refusal"
-
-DHCP_RANGE = "dhcp-range=10.0.1.100,10.0.1.199,1h\nno-resolv\n"
-EXPIRED_LEASE = "leases/10.0.1.150"
 
 
 class Writer(threading.Thread):
@@ -75,113 +69,9 @@ def ask_redis(command, timeout=0.3):
         return []
 
 
-class Data(Start):
-    def __init__(self, place, package, *debs):
-        super().__init__(place, package)
-        self.manual = Manual(lambda page, _: page == "Data.md")
-        self.debs, self.writer, self.leases = debs, None, {}
-        self.watch.pause = 0.1
-
-    def boot_new_machines(self, *packages):
-        """Replaces all machines by new ones, with raft and the Debian packages whose names begin with these words."""
-        self.cut_power(*self.hosts)
-        self.hosts = [Host(self.place, number) for number in (1, 2, 3)]
-        for host in self.hosts:
-            host.boot()
-            host.copy(self.package, "raft.deb")
-            for path in self.debs:
-                if os.path.basename(path).startswith(packages):
-                    host.copy(path, os.path.basename(path))
-            host.begin("dpkg -i *.deb")
-        for host in self.hosts:
-            host.result("dpkg")
-
-    def create_cluster(self, section):
-        """Types the section's `init` on db1, and the commands that it prints."""
-        said = self.hosts[0].type("\n".join(self.manual.commands(section)))
-        lines = re.findall(r"^  (\S.*)$", said.partition("Next, ")[2], re.MULTILINE)
-        check(lines, f"init prints no commands: {said}")
-        for line in lines:
-            self.type_line(self.hosts[0], line)
-
-    def cut_power(self, *hosts):
-        # All cables go first, or the last machines could fail over in the meantime.
-        for host in hosts:
-            call("ip", "link", "set", host.port, "nomaster")
-        for host in hosts:
-            host.cut_power()
-
-    def power_on(self, *hosts):
-        for host in hosts:
-            host.switch_on()
-        for host in hosts:
-            host.boot()
-
-    def others(self, *excluded):
-        return [host for host in self.hosts if host not in excluded]
-
-    def leader(self):
-        return wait(lambda: next(filter(has_address, self.hosts), None), "a machine has the address", 60)
-
-
-def append(host, path, text):
-    host.write(path, host.read(path) + text)
-
-
-def request_lease(site, name, *options):
-    """Connects a new client to the network, and returns its address once the store has the lease."""
-    call("ip", "link", "add", name, "up", "type", "veth", "peer", "name", f"{name}-port")
-    call("ip", "link", "set", f"{name}-port", "master", "net", "up")
-    # The test's own address must not answer ARP requests through the client's interface.
-    call("ip", "link", "set", name, "arp", "off")
-    said = subprocess.run(
-        ["busybox", "udhcpc", "-f", "-q", "-n", "-B", "-t", "60", "-T", "1", "-s", "/bin/true", "-i", name,
-         "-x", f"hostname:{name}", *options], capture_output=True, text=True, check=False).stderr
-    found = re.search(r"lease of (\S+) obtained", said)
-    check(found, f"{name} gets no lease: {said}")
-    site.prints(site.leader(), f"raftctl get leases/{found[1]}", f" {found[1]} {name} ")
-    site.leases[name] = found[1]
-    return found[1]
-
-
-def knows_all_leases(site):
-    """Waits until the name of each client resolves, which dnsmasq can do only from the client's lease."""
-    def resolves(name, address):
-        said = subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, ADDRESS],
-                              capture_output=True, text=True, check=False).stdout
-        return f"Address: {address}\n" in said
-    wait(lambda: all(itertools.starmap(resolves, site.leases.items())), f"dnsmasq knows {site.leases}", 60)
-
-
-def set_up_dnsmasq(site):
-    site.boot_new_machines("dnsmasq", "netbase", "runit-helper")
-    for host in site.hosts:
-        host.write("/usr/local/bin/leases", site.manual.block(LEASES, "", "#!/bin/sh"), 0o755)
-        append(host, "/etc/dnsmasq.conf", DHCP_RANGE + site.manual.block(LEASES, "", "leasefile-ro"))
-    site.create_cluster(LEASES)
-    request_lease(site, "laptop")
-    knows_all_leases(site)
-
-
-def leases_survive_a_failover(site):
-    leader, taken = site.leader(), site.leases["laptop"]
-    leader.type(f"raftctl --timeout 30s put {EXPIRED_LEASE} '1000 02:00:00:00:01:50 10.0.1.150 * *'")
-    begin = time.monotonic()
-    site.cut_power(leader)
-    knows_all_leases(site)
-    gap = time.monotonic() - begin
-    check(request_lease(site, "phone", "-r", taken) != taken, "a second client gets another address")
-    wait(lambda: site.leader().enter("raftctl", "get", EXPIRED_LEASE).returncode == 1, "an expired lease is deleted")
-    site.power_on(leader)
-    return f"no service for {gap:.1f} s"
-
-
-def leases_survive_a_power_cut_of_all(site):
-    site.cut_power(*site.hosts)
-    begin = time.monotonic()
-    site.power_on(*site.hosts)
-    knows_all_leases(site)
-    return f"service {time.monotonic() - begin:.1f} s after the power is back"
+class RedisSite(Site):
+    sections = (STALE, OVERRIDE)
+    writer = None
 
 
 def number(host, *command):
@@ -238,7 +128,7 @@ def has_refused(host, since):
 
 
 def set_up_redis(site):
-    site.boot_new_machines("redis", "libjemalloc", "liblzf")
+    site.boot_machines("redis", "libjemalloc", "liblzf")
     first = site.hosts[0]
     first.type("redis-cli -e set earlier data && redis-cli -e config set appendonly yes")
     wait(lambda: has_rewritten_its_file(first), "the rewrite ends")
@@ -343,9 +233,8 @@ def a_person_overrides_the_refusal(site):
     return keeps(site, written, begin)
 
 
-STEPS = [set_up_dnsmasq, leases_survive_a_failover, leases_survive_a_power_cut_of_all, set_up_redis,
-         redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off,
+STEPS = [set_up_redis, redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off,
          redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Data, STEPS))
+    sys.exit(run_steps(RedisSite, STEPS))
