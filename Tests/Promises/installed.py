@@ -127,6 +127,17 @@ def its_machines_start_with_their_store(site):
     check(site.hosts[1].type("raftctl --timeout 30s get a").strip() == "1", "the store has its key")
 
 
+def its_remembered_addresses_replace_the_name_server(site):
+    saved = [file for file in site.sample()["join"] if file["path"] == f"{DATA}/addresses"]
+    if not saved:
+        return
+    second = site.hosts[1]
+    second.type("systemctl stop raftd@web && sed -i /db1/d /etc/hosts")
+    restore(second, saved[0])
+    second.type("systemctl start raftd@web && raftctl --timeout 30s put b 2")
+    second.configure_names()
+
+
 def its_invitation_is_accepted(site):
     join(site.hosts[2], site.sample()["invitation"])
     site.hosts[2].type("raftctl wait --ready")
@@ -201,7 +212,8 @@ def it_shrinks_and_is_undone(site):
         host.type("systemctl is-active app", status=0 if host is first else 3)
 
 
-STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store, its_invitation_is_accepted,
+STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store,
+         its_remembered_addresses_replace_the_name_server, its_invitation_is_accepted,
          its_unit_and_address_move, its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
          a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
