@@ -1,4 +1,4 @@
-# The cluster of "Get started", on the machines of the group web, which have raft and nginx installed.
+# The cluster of "Get started", on the machines of the group web, which have raft, nginx and curl installed.
 # To change it, edit the words or the group, and run this again. To remove a flag, add --without.
 # To remove a machine or to change the timing, use raftctl update by hand first, because the order matters.
 # With --check, raftctl gets --dry-run. The other machines then try the present invitation, if there is a cluster.
@@ -7,7 +7,7 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    words: web {{ groups.web | join(' ') }} --unit nginx --floating-ip 10.0.1.99/24
+    words: web {{ groups.web | join(' ') }} --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost'
   tasks:
     - stat: {path: /etc/raft/web.json}
       register: file

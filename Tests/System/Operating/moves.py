@@ -74,13 +74,6 @@ class Moves(Start):
             self.dnsmasq.wait()
         self.dnsmasq = None
 
-    def run_printed_commands(self, said):
-        """Runs the commands that `update` has printed on the first machine."""
-        lines = re.findall(r"^  (\S.*)$", said.partition("\nNext, ")[2], re.MULTILINE)
-        check(lines, f"update prints no commands: {said}")
-        for line in lines:
-            self.type_line(self.first, line)
-
     def settles(self):
         """Waits until the cluster can lose any machine, and returns the only one that serves."""
         def serving():

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Types "Get started" on machines with a real systemd and Debian's nginx, and takes the cluster through every fault.
 
-All the while, a client on another machine asks the floating address, and neither nginx nor the address may be on
-two machines.
+All the while, a client on another machine asks the floating address, which may never be on two machines. The same
+holds for nginx, from the moment at which the cluster runs its unit.
 
 usage: start.py BIN DEB...    (a directory with raftd, raftctl and raftsim, or a Debian package of them; and the
                                packages from apt-get download nginx nginx-common)
@@ -27,10 +27,14 @@ ADDRESS = "10.0.1.99"
 NIGHTLY = "Run a job once a night"
 PACKAGE = "Put the package on each machine"
 CREATE = "Start the cluster on three machines"
+FAILOVER = "Try a failover"
+REHEARSE = "Prove that every machine can take over"
+MOVE_THE_UNIT = "Move the service too"
 RESCUE = "Rescue the store from a surviving peer"
 START_OVER = "Start over with a new cluster"
 # walk.py follows the first two sections as well, and all sections that are not listed here.
-SECTIONS = (PACKAGE, CREATE, "Try a failover", "Replace a machine", NIGHTLY, RESCUE, START_OVER, "Uninstall")
+SECTIONS = (PACKAGE, REHEARSE, CREATE, FAILOVER, MOVE_THE_UNIT, "Replace a machine", NIGHTLY, RESCUE, START_OVER,
+            "Uninstall")
 
 # How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20.
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
@@ -88,11 +92,13 @@ class Watch(threading.Thread):
     def __init__(self):
         super().__init__(daemon=True)
         self.hosts, self.doubles, self.looks, self.pause = [], set(), 0, 0.004
+        # The tests for what only the leader may have.
+        self.exclusive = (runs_nginx, has_address)
         self.start()
 
     def run(self):
         while True:
-            for has in (runs_nginx, has_address):
+            for has in self.exclusive:
                 found = [host for host in list(self.hosts) if has(host)]
                 # A move between two readings looks like two holders, unless the first one is read again.
                 if len(found) > 1 and has(found[0]):
@@ -157,7 +163,10 @@ class Start:
 
     def roll_out(self, section, holding="raftctl update"):
         """Runs a block with `raftctl update` on db1, and then the commands that it prints. Returns their output."""
-        said = self.type(self.hosts[0], section, holding)
+        return self.run_printed_commands(self.type(self.hosts[0], section, holding))
+
+    def run_printed_commands(self, said):
+        """Runs the commands that `update` has printed on the first machine, and returns their output."""
         lines = re.findall(r"^  (\S.*)$", said.partition("\nNext, ")[2], re.MULTILINE)
         check(lines, f"update prints no commands: {said}")
         return "".join(self.type_line(self.hosts[0], line) for line in lines)
@@ -167,10 +176,10 @@ class Start:
         def serving():
             leader = self.host(self.hosts[0].type("raftctl wait --ready").split()[1].removesuffix(":7001"))
             self.client.hears(bool, "a machine answers the client")
-            holders = [[host for host in self.hosts if has(host)] for has in (runs_nginx, has_address)]
-            return holders == [[leader]] * 2 and self.client.answers[-1][1] == leader.name and leader
+            holders = [[host for host in self.hosts if has(host)] for has in self.watch.exclusive]
+            return holders == [[leader]] * len(holders) and self.client.answers[-1][1] == leader.name and leader
         # A machine that stalls loses its lease, so the leader may change at any time.
-        leader = wait(serving, "only the leader has nginx and the address", 60)
+        leader = wait(serving, "only the leader serves", 60)
         check(not self.watch.doubles, f"on two machines at once: {self.watch.doubles}")
         return leader
 
@@ -219,18 +228,52 @@ def restart_nginx_alone(start):
 
 def three_commands(start):
     start.client = Client(ADDRESS)
+    start.watch.exclusive = (has_address,)
     start.watch.hosts.append(start.hosts[0])
+    processes = list(map(nginx_processes, start.hosts))
     said = "".join(start.type(start.hosts[0], CREATE, command) for command in ("init", "invite", "wait"))
     for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to invite: db3.",
                   "survives a stall of 2.0 s"):
         check(words in said, f"{words}: {said}")
     check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
     start.settles()
-    wait(lambda: "\nnginx runs on db" in start.hosts[1].enter("raftctl", "state").stdout, "state names the unit")
+    check(list(map(nginx_processes, start.hosts)) == processes, "nginx keeps its processes on every machine")
     key = start.hosts[0].read("/etc/raft/web.key").strip()
     for host in start.hosts:
         check(key not in said + host.type("journalctl --no-pager; systemctl cat raftd@web"), "the key stays secret")
     start.hosts[0].type("raftctl --timeout 30s check")
+
+
+def the_address_leaves_a_stopped_nginx(start):
+    start.type(start.follower(), FAILOVER, "curl")
+    start.type(start.follower(), FAILOVER, "state")
+    former, gap = start.moves(lambda leader: start.type(leader, FAILOVER, "stop"))
+    start.prints(former, "raftctl state", "can lose 1 more peer")
+    start.type(former, FAILOVER, "check")
+    check(not runs_nginx(former), "the cluster does not start nginx")
+    start.type(former, FAILOVER, "start")
+    wait(lambda: "checkFails" not in former.enter("raftctl", "check", "--json").stdout, "the warning is gone", 60)
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def rehearse(start):
+    leader = start.settles()
+    start.type(leader, REHEARSE)
+    check(start.settles() is leader, "the address is back")
+
+
+def let_the_cluster_run_the_unit(start):
+    start.roll_out(MOVE_THE_UNIT)
+    start.watch.exclusive = (runs_nginx, has_address)
+    start.settles()
+    wait(lambda: "\nnginx runs on db" in start.hosts[1].enter("raftctl", "state").stdout, "state names the unit")
+    start.hosts[0].type("raftctl --timeout 30s check")
+
+
+def remove_the_health_check(start):
+    """The cluster has to notice the faults of the following steps without its help."""
+    start.run_printed_commands(start.hosts[0].type("raftctl update web --without check-command"))
+    check("--check-command" not in start.settles().type("raftctl update web"), "the leader has no health check")
 
 
 def nginx_survives_a_pause_of_its_machine(start):
@@ -246,14 +289,13 @@ def nginx_survives_a_short_loss_of_the_carrier(start):
 
 
 def transfer(start):
-    start.type(start.follower(), "Try a failover", "curl")
-    start.type(start.follower(), "Try a failover", "state")
     gaps = [start.moves(lambda _: start.type_line(start.hosts[0], "raftctl transfer"))[1] for _ in range(ROUNDS)]
     return f"the client's gap is {median(gaps)}"
 
 
 def crash(start):
-    gaps = [start.moves(lambda leader: start.type(leader, "Try a failover", "KILL"))[1] for _ in range(ROUNDS)]
+    kill = "systemctl kill --kill-who=main --signal=KILL raftd@web && raftctl wait --ready"
+    gaps = [start.moves(lambda leader: leader.type(kill))[1] for _ in range(ROUNDS)]
     # The followers learn from a later heartbeat that the service has started, and only then know its gap.
     wait(lambda: " - " not in start.type_line(start.hosts[0], "raftctl history").splitlines()[-1],
          "history has the gap")
@@ -373,7 +415,8 @@ def remove_the_package(start):
     host.type("systemctl is-active nginx && systemctl is-enabled nginx")
 
 
-STEPS = [install, restart_nginx_alone, three_commands, nginx_survives_a_pause_of_its_machine,
+STEPS = [install, restart_nginx_alone, three_commands, the_address_leaves_a_stopped_nginx, rehearse,
+         let_the_cluster_run_the_unit, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
          upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Types the manual's whole life of a cluster with no editor, on five machines with a real systemd and Debian's nginx.
 
-Then it writes the files of a cluster by hand. It types every block that is marked as `sh`, except those of other tests,
-and compares every sample of output.
+It begins with the README's example, and ends by writing the files of a cluster by hand. It types every block that is
+marked as `sh`, except those of other tests, and compares every sample of output.
 
 usage: walk.py BIN DEB...    (as for start.py)
 
@@ -15,14 +15,15 @@ import re
 import sys
 import time
 
-from hosts import Manual, read, run_steps
+from hosts import Manual, read, run_steps, samples
 from moves import MOVE
-from start import ADDRESS, CREATE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
+from start import ADDRESS, REHEARSE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
 CONFIG = "/etc/raft/web.json"
 KEYS = "/etc/raft/web.key"
 NGINX = "/etc/nginx/nginx.conf"
+README = samples.MANUAL.parents[1] / "README.md"
 BY_HAND = "Write the files by hand"
 DEPLOY = "Deploy a new version"
 
@@ -44,7 +45,8 @@ class Walk(Start):
         self.manual = Manual(
             lambda page, title: page in ("Start.md", "Install.md", "Changes.md", "Maintenance.md", "Recovery.md",
                                          "Security.md") and title not in (*SECTIONS[2:], MOVE))
-        [self.init] = self.manual.commands(CREATE, "init")
+        [example] = [text for _, _, text in samples.blocks(README) if text.startswith("raftctl init")]
+        self.init, *self.invitations = example.splitlines()
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
     @property
@@ -131,9 +133,9 @@ def a_wrong_init(walk):
 def the_right_init(walk):
     walk.ask(ADDRESS)
     walk.watch.hosts.append(walk.first)
-    walk.manual.compare_output(CREATE, walk.first.type(walk.init + QUICKLY), "init")
-    for command in "invite", "wait":
-        walk.type(walk.first, CREATE, command)
+    for line in walk.init + QUICKLY, *walk.invitations:
+        walk.type_line(walk.first, line)
+    walk.settles()
     walk.first.type("raftctl --timeout 30s put cursor 42")
 
 
@@ -185,7 +187,7 @@ def drain(walk):
 
 def rehearse(walk):
     leader = walk.settles()
-    walk.type(leader, "Prove that every machine can take over")
+    walk.type(leader, REHEARSE)
     check(walk.settles() is leader, "the service is back")
 
 
