@@ -107,7 +107,7 @@ def type_the_recipe(site):
     site.watch.hosts = list(site.hosts)
     begin = site.client.answers[-1][0]
     said = site.type(first, RECIPE, "init")
-    check("--check-on all" in said, said)
+    check("--check-on all" in said and "The cluster is ready." in said, said)
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
     first.type("raftctl --timeout 30s check")
@@ -125,7 +125,8 @@ def the_address_passes_over_a_dead_spare(site):
     def findings():
         return json.loads(spare.enter("sh", "-c", "raftctl check --json 2>/dev/null").stdout)["findings"]
     wait(lambda: any(found["peers"] == [spare.number] for found in findings()), "raftctl check names the spare")
-    site.type(site.hosts[0], RECIPE, "raftctl check")
+    said = site.hosts[0].type("raftctl --timeout 30s check")
+    check(f"! the health check fails on {spare.name}" in said, said)
 
     def takeovers():
         return spare.type("journalctl -u raftd@web").count(f"added {ADDRESS}")
