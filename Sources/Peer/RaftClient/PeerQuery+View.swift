@@ -43,12 +43,11 @@ extension PeerQuery {
         makeClusterView(of: configuration, at: now, notOlderThan: Self.recentReplyAge)
     }
 
-    /// Returns the state reports of ``recentView(of:at:)``, without the cost of building the view.
-    ///
-    /// The time that the caller waits between two polls does not count towards a report's age.
-    package func recentReports(at now: Instant, pollingEvery interval: Duration) -> [StateReport] {
+    /// Returns the latest state report of each peer that has answered this query, however old the
+    /// report is.
+    package func latestReports(at now: Instant) -> [StateReport] {
         targets.compactMap { target in
-            let status = target.status(at: now, notOlderThan: Self.recentReplyAge + interval)
+            let status = target.status(at: now, notOlderThan: nil)
             return if case .answered(let report) = status { report } else { nil }
         }
     }

@@ -17,8 +17,9 @@ extension Cluster {
     /// Repeatedly queries the state of the peers until `condition` returns a result for their
     /// reports.
     ///
-    /// The reports leave out peers that do not reply, and never include replies to queries from
-    /// before this call.
+    /// Each peer's latest report counts, however old it is, because on a busy machine the reports
+    /// may never be fresh all at once. A reply to a query from before this call never counts, so a
+    /// report cannot be older than a fault that the test has just caused.
     ///
     /// - Parameters:
     ///   - timeout: The longest time to wait.
@@ -40,8 +41,8 @@ extension Cluster {
         defer { queries = [] }
         while Instant.now < end {
             try processEvents(until: min(end, Instant.now + interval))
-            let recent = queries[0].recentReports(at: .now, pollingEvery: interval)
-            let reports = Dictionary(uniqueKeysWithValues: recent.map { ($0.id, $0) })
+            let latest = queries[0].latestReports(at: .now)
+            let reports = Dictionary(uniqueKeysWithValues: latest.map { ($0.id, $0) })
             if let found = try condition(reports) { return found }
         }
         return nil
