@@ -215,7 +215,7 @@ let package = Package(
         tests(
             of: "Proof/RaftTesting", "Raft", "RaftCommandLine", "RaftPOSIX", "RaftTesting",
             "RaftWire"),
-        tests(of: "Programs/RaftPage", "RaftPOSIX", "RaftPage"),
+        tests(of: "Programs/RaftPage", "Raft", "RaftPOSIX", "RaftPage"),
         tests(
             of: "Programs/RaftControl", "ExampleViews", "Raft", "RaftAuthentication", "RaftClient",
             "RaftCommandLine",

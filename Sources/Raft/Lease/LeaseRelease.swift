@@ -13,7 +13,8 @@ package struct LeaseRelease: Hashable, Sendable {
     package let lease: Duration?
 
     /// Why a leader that has given way no longer leads, as a phrase for messages.
-    package static let explanation = "the leader could not reach a majority in time, and gave way"
+    package static let explanation =
+        "the previous leader could not reach a majority in time, and gave way"
 
     package init(leader: NodeID, lease: Duration?) {
         self.leader = leader

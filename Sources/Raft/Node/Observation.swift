@@ -111,7 +111,8 @@ extension Observation {
                 .info, .suspicionLifted, "leader \(leader) is heard again", [.leader(leader)])
         case .leaderSuspected(let leader, let cause):
             LogLineParts(
-                .info, .leaderSuspected, "suspects leader \(leader): \(cause)",
+                .info, .leaderSuspected,
+                "suspects leader \(leader): \(cause.description(naming: "the leader"))",
                 [.leader(leader), .reason(cause.rawValue)])
         case .preVoteStarted(let term, let cause):
             LogLineParts(

@@ -171,15 +171,19 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     /// (the guard) sends the request instead.
     package var mayFollowTimeoutNow: Bool { self == .refused || self == .leadershipTransfer }
 
-    /// The cause as a phrase for a log message.
-    public var description: String {
+    /// The cause as a phrase for a message, in words that nobody can take to be about the winner of
+    /// the election.
+    public var description: String { description(naming: "the previous leader") }
+
+    /// Returns the cause as a phrase, in which `leader` stands for the leader that is replaced.
+    func description(naming leader: String) -> String {
         switch self {
         case .firstStart: "no peer knew a leader"
         case .timeout: "no leader was heard for an election timeout"
-        case .silent: "the leader's heartbeat is late and probes go unanswered"
-        case .refused: "the leader's process died"
-        case .deposed: "the leader no longer leads"
-        case .leadershipTransfer: "the leader handed over"
+        case .silent: "\(leader) stopped answering"
+        case .refused: "\(leader)'s process died"
+        case .deposed: "\(leader) stepped down"
+        case .leadershipTransfer: "\(leader) handed over"
         }
     }
 }

@@ -47,7 +47,7 @@ struct LeaderTimelineTests {
             story == """
                 SINCE  TERM  LEADER    LED FOR  GAP BEFORE  WHY
                 100       1       1      4.9 s           -  no peer knew a leader
-                5061      2       2  1 min 5 s       61 ms  the leader's process died
+                5061      2       2  1 min 5 s       61 ms  the previous leader's process died
                 """)
     }
 
@@ -167,9 +167,9 @@ struct LeaderTimelineTests {
             }
                 == [
                     "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
-                    "x         1       1   400 ms           -            -  the leader's process died",
-                    "x         2       2   945 ms       55 ms       400 ms  the leader's process died",
-                    "x         3       3   490 ms       10 ms       500 ms  the leader's process died",
+                    "x         1       1   400 ms           -            -  the previous leader's process died",
+                    "x         2       2   945 ms       55 ms       400 ms  the previous leader's process died",
+                    "x         3       3   490 ms       10 ms       500 ms  the previous leader's process died",
                 ])
     }
 
@@ -204,7 +204,9 @@ struct LeaderTimelineTests {
         }
         .last
         #expect(
-            line == "x         2       2  at least 1.0 s           -  the leader's process died")
+            line
+                == "x         2       2  at least 1.0 s           -  the previous leader's process died"
+        )
         let json = timeline.historyJSON(of: try cluster(of: 3), at: instant(1_900)) { _ in "x" }
         #expect(
             json.split(separator: "\n").map { $0.contains(#""beganEarlier":true"#) } == [
@@ -357,8 +359,8 @@ struct LeaderTimelineTests {
                 tableText(histories, at: 5_000),
                 is: """
                     SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY
-                    300       1       1    4.7 s           -            -  the leader could not \
-                    reach a majority in time, and gave way
+                    300       1       1    4.7 s           -            -  the previous leader \
+                    could not reach a majority in time, and gave way
                     1300      1       1                             1.0 s  a lapsed lease ended \
                     the service
                     """)

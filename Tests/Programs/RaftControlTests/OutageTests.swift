@@ -59,7 +59,9 @@ struct OutageTests {
         #expect(
             rows(timeline(.failed)) == ["10000 2 db2 10.0 s 8 ms 5.0 s the service failed on db1"])
         #expect(
-            rows(timeline(.stopped)) == ["10000 2 db2 10.0 s 8 ms 5.0 s the leader handed over"])
+            rows(timeline(.stopped)) == [
+                "10000 2 db2 10.0 s 8 ms 5.0 s the previous leader handed over"
+            ])
         let fields = #""cause":"handover","rememberedBy":[2],"why":"the service failed on db1""#
         #expect(json(timeline(.failed)).contains(fields))
     }

@@ -199,8 +199,8 @@ struct StateWordingTests {
             try view([.follows(leader, 4), .follows(leader, 4), .refuses, .refuses, .refuses])
                 .withModifiedReports { $0.cause = "refused" }.tableLines(plain)
         }
-        #expect(try count("the leader's process died", in: lines(naming: nil)) == 1)
-        #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)
+        #expect(try count("the previous leader's process died", in: lines(naming: nil)) == 1)
+        #expect(try count("the previous leader's process died", in: lines(naming: 3)) == 0)
     }
 
     @Test(

@@ -72,7 +72,7 @@ struct WatchTests {
         #expect(
             change.json(at: "now")
                 == #"{"time":"now","leader":2,"address":"127.0.0.1:7002","term":5,"#
-                + #""cause":"refused","text":"peer 2 leads term 5: the leader's process died; "#
+                + #""cause":"refused","text":"peer 2 leads term 5: the previous leader's process died; "#
                 + #"no leader was seen for 61 ms"}"# + "\n")
         #expect(
             LeaderChangeNotice(lost: nil, verdict: "none").json(at: "now")

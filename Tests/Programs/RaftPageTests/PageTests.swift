@@ -1,3 +1,4 @@
+import Raft
 import RaftPOSIX
 import RaftPage
 import Testing
@@ -17,6 +18,14 @@ struct PageTests {
         #expect(occurrences(of: " src=", in: html) == 0)
         #expect(occurrences(of: "http://", in: html) + occurrences(of: "https://", in: html) == 0)
         #expect(occurrences(of: "page.css", in: html) == 0)
+    }
+
+    @Test(
+        "the web page gives the same reason for an election as raftctl and the log",
+        arguments: ElectionCause.allCases)
+    func electionCause(cause: ElectionCause) {
+        let rows = html.split(separator: "\n").filter { $0.hasPrefix("  \(cause.rawValue): ") }
+        #expect(rows.contains { $0.contains("what: \"\(cause)\"") })
     }
 
     @Test(

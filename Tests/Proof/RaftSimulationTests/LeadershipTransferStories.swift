@@ -14,13 +14,15 @@ struct LeadershipTransferStories {
             &cluster,
             tells: """
                 50 peer 1 hands term 1 over to peer 2
-                61 peer 2 starts an election in term 2, because the leader handed over
+                61 peer 2 starts an election in term 2, because the previous leader handed over
                 62 peer 1 no longer leads term 1: handed over to peer 2
                 62 peer 1 votes for peer 2 in term 2
                 62 peer 3 votes for peer 2 in term 2
-                63 peer 2 leads term 2 with 2 of 3 votes, because the leader handed over
-                64 peer 1 follows peer 2, the leader of term 2, elected because the leader handed over
-                64 peer 3 follows peer 2, the leader of term 2, elected because the leader handed over
+                63 peer 2 leads term 2 with 2 of 3 votes, because the previous leader handed over
+                64 peer 1 follows peer 2, the leader of term 2, elected because the previous \
+                leader handed over
+                64 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader handed over
                 """)
     }
 
@@ -49,15 +51,15 @@ struct LeadershipTransferStories {
             &cluster,
             tells: """
                 102 peer 1 hands term 1 over to peer 2
-                108 peer 2 starts an election in term 2, because the leader handed over
+                108 peer 2 starts an election in term 2, because the previous leader handed over
                 109 peer 1 no longer leads term 1: handed over to peer 2
                 109 peer 1 votes for peer 2 in term 2
                 109 peer 3 votes for peer 2 in term 2
-                110 peer 2 leads term 2 with 2 of 3 votes, because the leader handed over
-                111 peer 1 follows peer 2, the leader of term 2, elected because the leader handed \
-                over
-                111 peer 3 follows peer 2, the leader of term 2, elected because the leader handed \
-                over
+                110 peer 2 leads term 2 with 2 of 3 votes, because the previous leader handed over
+                111 peer 1 follows peer 2, the leader of term 2, elected because the previous \
+                leader handed over
+                111 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader handed over
                 """)
     }
 
@@ -72,15 +74,15 @@ struct LeadershipTransferStories {
             tells: """
                 50 peer 1 hands term 1 over to peer 2
                 80 peer 1 hands term 1 over to peer 3
-                81 peer 3 starts an election in term 2, because the leader handed over
+                81 peer 3 starts an election in term 2, because the previous leader handed over
                 82 peer 1 no longer leads term 1: handed over to peer 3
                 82 peer 1 votes for peer 3 in term 2
                 82 peer 2 votes for peer 3 in term 2
-                83 peer 3 leads term 2 with 2 of 3 votes, because the leader handed over
-                84 peer 1 follows peer 3, the leader of term 2, elected because the leader handed \
-                over
-                84 peer 2 follows peer 3, the leader of term 2, elected because the leader handed \
-                over
+                83 peer 3 leads term 2 with 2 of 3 votes, because the previous leader handed over
+                84 peer 1 follows peer 3, the leader of term 2, elected because the previous \
+                leader handed over
+                84 peer 2 follows peer 3, the leader of term 2, elected because the previous \
+                leader handed over
                 """)
     }
 
@@ -106,24 +108,25 @@ struct LeadershipTransferStories {
                 1050 peer 2 suspects leader 1: the leader's process died
                 1050 peer 3 suspects leader 1: the leader's process died
                 1052 peer 1 heard from every other peer; may now vote in terms above 1
-                1053 peer 2 starts an election in term 2, because the leader's process died
+                1053 peer 2 starts an election in term 2, because the previous leader's process died
                 1054 peer 1 votes for peer 2 in term 2
                 1054 peer 3 votes for peer 2 in term 2
-                1055 peer 2 leads term 2 with 2 of 3 votes, because the leader's process died
-                1056 peer 1 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
-                1056 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
+                1055 peer 2 leads term 2 with 2 of 3 votes, because the previous leader's process \
+                died
+                1056 peer 1 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
+                1056 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
                 1080 peer 2 hands term 2 over to peer 1
-                1081 peer 1 starts an election in term 3, because the leader handed over
+                1081 peer 1 starts an election in term 3, because the previous leader handed over
                 1082 peer 2 no longer leads term 2: handed over to peer 1
                 1082 peer 2 votes for peer 1 in term 3
                 1082 peer 3 votes for peer 1 in term 3
-                1083 peer 1 leads term 3 with 2 of 3 votes, because the leader handed over
-                1155 peer 2 follows peer 1, the leader of term 3, elected because the leader \
-                handed over
-                1155 peer 3 follows peer 1, the leader of term 3, elected because the leader \
-                handed over
+                1083 peer 1 leads term 3 with 2 of 3 votes, because the previous leader handed over
+                1155 peer 2 follows peer 1, the leader of term 3, elected because the previous \
+                leader handed over
+                1155 peer 3 follows peer 1, the leader of term 3, elected because the previous \
+                leader handed over
                 """)
     }
 }

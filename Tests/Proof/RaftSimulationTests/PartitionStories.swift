@@ -21,14 +21,14 @@ struct PartitionStories {
             &cluster,
             tells: """
                 1250 peer 1 * loses its power
-                1396 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                1399 peer 2 starts an election in term 6, because the leader's heartbeat is late \
-                and probes go unanswered
+                1396 peer 2 suspects leader 1: the leader stopped answering
+                1399 peer 2 starts an election in term 6, because the previous leader stopped \
+                answering
                 1400 peer 3 votes for peer 2 in term 6
-                1401 peer 2 leads term 6 with 2 of 3 votes, because the leader's heartbeat is late \
-                and probes go unanswered
-                1402 peer 3 follows peer 2, the leader of term 6, elected because the leader's \
-                heartbeat is late and probes go unanswered
+                1401 peer 2 leads term 6 with 2 of 3 votes, because the previous leader stopped \
+                answering
+                1402 peer 3 follows peer 2, the leader of term 6, elected because the previous \
+                leader stopped answering
                 """)
     }
 
@@ -45,15 +45,14 @@ struct PartitionStories {
             &cluster,
             tells: """
                 50 peer 3 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
+                198 peer 2 suspects leader 1: the leader stopped answering
                 313 peer 1 no longer leads term 1: no majority answered in time
-                518 peer 2 suspects leader 1: the leader no longer leads
-                615 peer 1 starts an election in term 2, because the leader no longer leads
+                518 peer 2 suspects leader 1: the leader stepped down
+                615 peer 1 starts an election in term 2, because the previous leader stepped down
                 616 peer 2 votes for peer 1 in term 2
-                617 peer 1 leads term 2 with 2 of 3 votes, because the leader no longer leads
-                618 peer 2 follows peer 1, the leader of term 2, elected because the leader no \
-                longer leads
+                617 peer 1 leads term 2 with 2 of 3 votes, because the previous leader stepped down
+                618 peer 2 follows peer 1, the leader of term 2, elected because the previous \
+                leader stepped down
                 """)
     }
 
@@ -69,17 +68,15 @@ struct PartitionStories {
             &cluster,
             tells: """
                 50 peer 1 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                676 peer 2 starts an election in term 2, because the leader's heartbeat is late \
-                and probes go unanswered
+                198 peer 2 suspects leader 1: the leader stopped answering
+                208 peer 3 suspects leader 1: the leader stopped answering
+                676 peer 2 starts an election in term 2, because the previous leader stopped \
+                answering
                 677 peer 3 votes for peer 2 in term 2
-                678 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
-                and probes go unanswered
-                679 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
-                heartbeat is late and probes go unanswered
+                678 peer 2 leads term 2 with 2 of 3 votes, because the previous leader stopped \
+                answering
+                679 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader stopped answering
                 """)
     }
 
@@ -91,25 +88,22 @@ struct PartitionStories {
         expect(
             &cluster,
             tells: """
-                198 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                198 peer 4 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                211 peer 3 starts an election in term 2, because the leader's heartbeat is late \
-                and probes go unanswered
+                198 peer 3 suspects leader 1: the leader stopped answering
+                198 peer 4 suspects leader 1: the leader stopped answering
+                208 peer 5 suspects leader 1: the leader stopped answering
+                211 peer 3 starts an election in term 2, because the previous leader stopped \
+                answering
                 212 peer 2 refuses peer 3 its vote in term 2: leader 1 was heard just now
                 212 peer 4 votes for peer 3 in term 2
                 212 peer 5 votes for peer 3 in term 2
-                213 peer 3 leads term 2 with 3 of 5 votes, because the leader's heartbeat is late \
-                and probes go unanswered
-                214 peer 4 follows peer 3, the leader of term 2, elected because the leader's \
-                heartbeat is late and probes go unanswered
-                214 peer 2 follows peer 3, the leader of term 2, elected because the leader's \
-                heartbeat is late and probes go unanswered
-                214 peer 5 follows peer 3, the leader of term 2, elected because the leader's \
-                heartbeat is late and probes go unanswered
+                213 peer 3 leads term 2 with 3 of 5 votes, because the previous leader stopped \
+                answering
+                214 peer 4 follows peer 3, the leader of term 2, elected because the previous \
+                leader stopped answering
+                214 peer 2 follows peer 3, the leader of term 2, elected because the previous \
+                leader stopped answering
+                214 peer 5 follows peer 3, the leader of term 2, elected because the previous \
+                leader stopped answering
                 308 peer 1 no longer leads term 1: peer 2 is in term 2
                 """)
     }
@@ -125,8 +119,7 @@ struct PartitionStories {
         expect(
             &cluster,
             tells: """
-                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
+                208 peer 3 suspects leader 1: the leader stopped answering
                 """)
         #expect(cluster.node(1).isLeader)
     }
@@ -141,10 +134,8 @@ struct PartitionStories {
         expect(
             &cluster,
             tells: """
-                198 peer 4 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
+                198 peer 4 suspects leader 1: the leader stopped answering
+                208 peer 5 suspects leader 1: the leader stopped answering
                 """)
         #expect(cluster.node(1).isLeader)
     }
@@ -165,17 +156,18 @@ struct PartitionStories {
                 200 peer 3 suspects leader 1: the leader's process died
                 200 peer 4 suspects leader 1: the leader's process died
                 200 peer 5 suspects leader 1: the leader's process died
-                203 peer 2 starts an election in term 2, because the leader's process died
+                203 peer 2 starts an election in term 2, because the previous leader's process died
                 204 peer 3 votes for peer 2 in term 2
                 204 peer 4 votes for peer 2 in term 2
                 204 peer 5 votes for peer 2 in term 2
-                205 peer 2 leads term 2 with 3 of 5 votes, because the leader's process died
-                206 peer 4 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
-                206 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
-                206 peer 5 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
+                205 peer 2 leads term 2 with 3 of 5 votes, because the previous leader's process \
+                died
+                206 peer 4 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
+                206 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
+                206 peer 5 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
                 """)
     }
 

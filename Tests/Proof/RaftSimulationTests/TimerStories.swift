@@ -42,13 +42,13 @@ struct TimerStories {
             &cluster, withDetails: true,
             tells: """
                 140 peer 1 hands term 1 over to peer 2
-                141 peer 2 starts an election in term 2, because the leader handed over
+                141 peer 2 starts an election in term 2, because the previous leader handed over
                 142 peer 1 no longer leads term 1: handed over to peer 2
                 142 peer 1 learns of term 2 from peer 2
                 142 peer 1 votes for peer 2 in term 2
                 142 peer 3 learns of term 2 from peer 2
                 142 peer 3 votes for peer 2 in term 2
-                143 peer 2 leads term 2 with 2 of 3 votes, because the leader handed over
+                143 peer 2 leads term 2 with 2 of 3 votes, because the previous leader handed over
                 143 peer 1 * loses its power
                 143 peer 2 * loses its power
                 442 peer 3 asks if it could win term 3, because no leader was heard for an election \
@@ -111,14 +111,15 @@ struct TimerStories {
                 1074 peer 3 suspects leader 1: the leader's process died
                 1075 peer 2 suspects leader 1: the leader's process died
                 1075 peer 4 suspects leader 1: the leader's process died
-                1078 peer 2 starts an election in term 2, because the leader's process died
+                1078 peer 2 starts an election in term 2, because the previous leader's process died
                 1079 peer 3 votes for peer 2 in term 2
                 1079 peer 4 votes for peer 2 in term 2
-                1080 peer 2 leads term 2 with 3 of 5 votes, because the leader's process died
-                1081 peer 4 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
-                1081 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
-                process died
+                1080 peer 2 leads term 2 with 3 of 5 votes, because the previous leader's process \
+                died
+                1081 peer 4 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
+                1081 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader's process died
                 """)
     }
 

@@ -53,14 +53,14 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 no longer leads term 1: peer 2 is in term 9
-                53 peer 1 starts an election in term 10, because the leader no longer leads
+                53 peer 1 starts an election in term 10, because the previous leader stepped down
                 54 peer 2 votes for peer 1 in term 10
                 54 peer 3 votes for peer 1 in term 10
-                55 peer 1 leads term 10 with 2 of 3 votes, because the leader no longer leads
-                110 peer 2 follows peer 1, the leader of term 10, elected because the leader no \
-                longer leads
-                114 peer 3 follows peer 1, the leader of term 10, elected because the leader no \
-                longer leads
+                55 peer 1 leads term 10 with 2 of 3 votes, because the previous leader stepped down
+                110 peer 2 follows peer 1, the leader of term 10, elected because the previous \
+                leader stepped down
+                114 peer 3 follows peer 1, the leader of term 10, elected because the previous \
+                leader stepped down
                 """)
     }
 
@@ -77,7 +77,7 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 hands term 1 over to peer 2
-                51 peer 2 starts an election in term 2, because the leader handed over
+                51 peer 2 starts an election in term 2, because the previous leader handed over
                 52 peer 1 no longer leads term 1: handed over to peer 2
                 52 peer 1 votes for peer 2 in term 2
                 52 peer 3 votes for peer 2 in term 2
@@ -100,7 +100,7 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 hands term 1 over to peer 2
-                51 peer 2 starts an election in term 2, because the leader handed over
+                51 peer 2 starts an election in term 2, because the previous leader handed over
                 52 peer 1 no longer leads term 1: handed over to peer 2
                 52 peer 1 votes for peer 2 in term 2
                 52 peer 3 votes for peer 2 in term 2
@@ -118,17 +118,15 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
-                216 peer 2 starts an election in term 2, because the leader's heartbeat is late \
-                and probes go unanswered
+                198 peer 2 suspects leader 1: the leader stopped answering
+                208 peer 3 suspects leader 1: the leader stopped answering
+                216 peer 2 starts an election in term 2, because the previous leader stopped \
+                answering
                 217 peer 3 votes for peer 2 in term 2
-                223 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
-                and probes go unanswered
-                224 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
-                heartbeat is late and probes go unanswered
+                223 peer 2 leads term 2 with 2 of 3 votes, because the previous leader stopped \
+                answering
+                224 peer 3 follows peer 2, the leader of term 2, elected because the previous \
+                leader stopped answering
                 """)
     }
 
@@ -144,8 +142,7 @@ struct VoteStories {
                 50 peer 2 * is killed
                 50 peer 3 * is killed
                 50 peer 4 * is killed
-                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
-                unanswered
+                208 peer 5 suspects leader 1: the leader stopped answering
                 313 peer 1 no longer leads term 1: no majority answered in time
                 """)
     }

@@ -523,9 +523,9 @@ def gives_the_figures_of_the_peers(page):
     check(page.get(RED_WORDS) == ["outage of at most 134 ms"], page.get(RED_WORDS))
     cells = "[...page['remembered-body'].rows[0].cells].slice(4).map((cell) => cell.textContent)"
     for more, table in (
-            ("nobodyBeforeMilliseconds: 34, noServiceBeforeMilliseconds: 41", ["34 ms", "41 ms", "the leader's process was gone"]),
-            ("nobodyBeforeMilliseconds: 134, nobodyBeforeIs: 'atMost'", ["at most 134 ms", "–", "the leader's process was gone"]),
-            ("nobodyBeforeMilliseconds: null, cause: 'handover'", ["–", "–", "the leader handed over"]),
+            ("nobodyBeforeMilliseconds: 34, noServiceBeforeMilliseconds: 41", ["34 ms", "41 ms", "the previous leader's process died"]),
+            ("nobodyBeforeMilliseconds: 134, nobodyBeforeIs: 'atMost'", ["at most 134 ms", "–", "the previous leader's process died"]),
+            ("nobodyBeforeMilliseconds: null, cause: 'handover'", ["–", "–", "the previous leader handed over"]),
             ("cause: 'handover', why: 'the service failed on db-1'", ["12 ms", "–", "the service failed on db-1"]),
             ("gaps: [outage(900, 70, { why: 'the service failed' })]", ["", "70 ms", "the service failed"])):
         page.do(f"recall([led(1, 1, 90000, 69466, true), led(2, 2, 20500, 20500, false, {{ {more} }})])")

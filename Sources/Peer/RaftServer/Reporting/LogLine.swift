@@ -254,7 +254,8 @@ extension Observation {
         return switch self {
         case .leadershipLost(let term, .lostQuorum):
             "no longer leads term \(term): gave way, because it could not reach a majority in time"
-        case .leaderSuspected(let leader, .deposed): "stops following peer \(leader): \(reason)"
+        case .leaderSuspected(let leader, .deposed):
+            "stops following peer \(leader): it could not reach a majority in time, and gave way"
         case .leadershipWon(let term, let votes, let peers, .deposed):
             "leads term \(term) with \(votes) of \(peers) votes, because \(reason)"
         case .following(let leader, let term, .deposed):

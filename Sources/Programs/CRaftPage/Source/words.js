@@ -111,10 +111,10 @@ const REASONS = {
 const CAUSES = {
   start: { rule: "newCluster", what: "no peer knew a leader" },
   timeout: { rule: "timeout", what: "no leader was heard for an election timeout" },
-  silent: { rule: "silent", what: "the leader's heartbeat was late and probes went unanswered" },
-  refused: { rule: "refusal", what: "the leader's process was gone" },
-  deposed: { rule: "deposed", what: "the leader said that it no longer led" },
-  handover: { rule: "transfer", what: "the leader handed over" },
+  silent: { rule: "silent", what: "the previous leader stopped answering" },
+  refused: { rule: "refusal", what: "the previous leader's process died" },
+  deposed: { rule: "deposed", what: "the previous leader stepped down" },
+  handover: { rule: "transfer", what: "the previous leader handed over" },
 };
 
 /** For what makes a peer take a step: the rule where nothing more precise is known, and why it did. */

@@ -16,14 +16,14 @@ extension ClusterView {
         guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
         // A peer that has restarted since the election does not know that a leader gave way.
         let hasGivenWay = reports.contains { $0.hasLeaderGivenWay && !$0.hasGivenUpOnLeader }
+        let reason = describe(cause, hasGivenWay: hasGivenWay)
         if let leader = agreement.agreedLeader?.leader {
-            let reason = describeElection(cause, hasGivenWay: hasGivenWay)
             return "\(machines.name(of: leader)) was elected because \(reason)"
         }
         guard reports.allSatisfy({ $0.trustedLeader == nil }),
             cause != ElectionCause.firstStart.rawValue
         else { return nil }
-        return "without a leader because \(describeLeaderLoss(cause, hasGivenWay: hasGivenWay))"
+        return "without a leader because \(reason)"
     }
 }
 
@@ -33,28 +33,13 @@ extension StateReport {
 
     /// Why the peer's leader was elected or why it has none, or `nil` if the peer does not know.
     var causeDescription: String? {
-        guard let cause = currentCause else { return nil }
-        return leader == nil
-            ? describeLeaderLoss(cause, hasGivenWay: hasLeaderGivenWay)
-            : describeElection(cause, hasGivenWay: hasLeaderGivenWay)
+        currentCause.map { describe($0, hasGivenWay: hasLeaderGivenWay) }
     }
 
     /// The peer's `cause`, unless that explains the election of a leader that is lost by now.
     fileprivate var currentCause: String? { hasGivenUpOnLeader ? nil : cause }
 }
 
-private func describeLeaderLoss(_ cause: String, hasGivenWay: Bool) -> String {
+private func describe(_ cause: String, hasGivenWay: Bool) -> String {
     hasGivenWay ? LeaseRelease.explanation : cause.leaderChangeCauseDescription
-}
-
-/// Describes the cause of a finished election, in words that nobody can take to be about its winner.
-private func describeElection(_ cause: String, hasGivenWay: Bool) -> String {
-    if hasGivenWay { return "the previous leader could not reach a majority in time, and gave way" }
-    return switch ElectionCause(rawValue: cause) {
-    case .silent: "the previous leader stopped answering"
-    case .refused: "the previous leader's process died"
-    case .deposed: "the previous leader stepped down"
-    case .leadershipTransfer: "the previous leader handed over"
-    case .firstStart, .timeout, nil: cause.leaderChangeCauseDescription
-    }
 }
