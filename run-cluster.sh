@@ -32,7 +32,9 @@ export LC_ALL=C
 
 checkout=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
 run_dir=$checkout/.run
-script=$0
+# The command that runs this script, as the user can paste it from a message.
+printf -v script '%q' "$0"
+if [[ $0 != */* && -f $0 ]]; then script=./$script; fi
 # The process that serves the web page for `demo --page`.
 page_pid=''
 # The directory that contains raftd and raftctl.
@@ -93,7 +95,7 @@ print_line() { printf '%s\n' "$*"; }
 fail() {
     local status=$1
     shift
-    printf '%s%s: %s%s\n' "$red" "${script##*/}" "$*" "$reset" >&2
+    printf '%s%s: %s%s\n' "$red" "${0##*/}" "$*" "$reset" >&2
     exit "$status"
 }
 
@@ -102,7 +104,7 @@ usage_error() {
     # Make carriage returns visible. A calling script with Windows line endings adds one to its
     # arguments.
     local reason=${*//$'\r'/\\r}
-    printf '%s%s: %s%s\n' "$red" "${script##*/}" "${reason//[[:cntrl:]]/?}" "$reset" >&2
+    printf '%s%s: %s%s\n' "$red" "${0##*/}" "${reason//[[:cntrl:]]/?}" "$reset" >&2
     printf 'For help, run: %s help\n' "$script" >&2
     exit 64
 }
@@ -151,19 +153,17 @@ is_built() {
     done
 }
 
-# Copies a build's output from standard input to standard output. On a terminal, it also shows the
-# latest build step in a single line, which it erases at the end.
-show_progress() {
-    local line
-    if [[ ! -t 2 || ${TERM:-dumb} == dumb ]]; then
-        cat
-        return
+# Builds the targets `$1`, and shows the progress and the errors.
+#
+# SwiftPM gives the compiler another flag if standard output is a terminal. So the build must keep
+# the terminal, or the user's next `swift test` would compile every module again.
+compile() {
+    if [[ -t 1 ]]; then
+        print_line "${dim}The remarks about incremental compilation are harmless.$reset"
+        RAFT_ONLY=$1 swift build --package-path "$checkout"
+    else
+        RAFT_ONLY=$1 swift build --package-path "$checkout" | sed -u '/^remark: /d' >&2
     fi
-    while IFS= read -r line; do
-        print_line "$line"
-        if [[ $line == \[* ]]; then printf '\r\e[K%s' "${line:0:70}" >&2; fi
-    done
-    printf '\r\e[K' >&2
 }
 
 # Sets `bin` to a directory with up-to-date programs. If there is none, builds the programs in debug
@@ -190,9 +190,7 @@ build() {
     # Create the timestamp file before the build, so that an edit during the build counts as newer.
     touch "$run_dir/building.$$"
     targets=$(IFS=, && print_line "${programs[*]}")
-    # After a successful build, the compiler's remarks would only confuse the user.
-    if ! output=$(RAFT_ONLY=$targets swift build --package-path "$checkout" 2>&1 | show_progress); then
-        print_line "$output" >&2
+    if ! compile "$targets"; then
         rm "$run_dir/building.$$"
         fail 70 "$names could not be built; see above"
     fi
@@ -209,7 +207,7 @@ require_raftctl() { [[ -x $bin/raftctl ]] || build; }
 # cluster.
 run_raftctl() (
     cd -- "$checkout"
-    unset RAFT_CONFIG
+    unset RAFT_CONFIG RAFT_CLUSTER
     exec "$bin/raftctl" "$@"
 )
 
@@ -584,7 +582,7 @@ ${bold}Next:$reset
   $script restart $leader
   $script resize $((size == 5 ? 3 : 5))
   $script logs
-  $script play    (break a cluster in your browser)
+  $script play    # break a cluster in your browser
   $script stop
 EOF
 }

@@ -121,20 +121,18 @@ def wrong_usage_starts_nothing(clone):
         check(reason in output.splitlines()[0], output)
 
 
-def the_compiler_is_heard_only_if_the_build_fails(clone):
+def a_piped_build_shows_progress_and_errors_only_on_standard_error(clone):
     (clone.directory / ".run/built").unlink()
-    (clone.directory / "swift").write_text("#!/bin/sh\necho Compiling; echo Linking >&2; exit $STATUS\n")
-    output = clone.paste("chmod +x swift; STATUS=1 PATH=$PWD:$PATH ./run-cluster.sh", status=70)
-    check("Compiling\nLinking\n" in output, output)
-    output = clone.paste("STATUS=0 PATH=$PWD:$PATH ./run-cluster.sh")
-    check("Building" in output and not re.search("Compiling|Linking", output), output)
+    (clone.directory / "swift").write_text("#!/bin/sh\necho Compiling; echo remark: Incremental; echo error: typo; exit 1\n")
+    output = clone.paste("chmod +x swift; PATH=$PWD:$PATH ./run-cluster.sh >/dev/null", status=70)
+    check("Compiling\nerror: typo\n" in output, output)
 
 
-def a_terminal_shows_the_progress_of_a_build_without_remarks(clone):
+def the_build_keeps_the_terminal_so_that_swift_test_can_reuse_it(clone):
     (clone.directory / ".run/built").unlink()
-    (clone.directory / "swift").write_text("#!/bin/sh\necho '[1/2] Compiling Raft'; echo 'remark: Incremental'\n")
-    output = clone.paste("chmod +x swift; TERM=xterm PATH=$PWD:$PATH script -qec ./run-cluster.sh /dev/null")
-    check("[1/2] Compiling Raft" in output and "remark" not in output, output)
+    (clone.directory / "swift").write_text("#!/bin/sh\n[ -t 1 ] && echo '[1/2] Compiling for a terminal'; exit 1\n")
+    output = clone.paste("chmod +x swift; TERM=xterm PATH=$PWD:$PATH script -qec ./run-cluster.sh /dev/null", status=70)
+    check("[1/2] Compiling for a terminal" in output, output)
 
 
 def the_demo_shows_the_service_move(clone):
@@ -148,8 +146,8 @@ def main():
                  state_names_no_leader_that_has_stepped_down_but_still_answers,
                  a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
-                 wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
-                 a_terminal_shows_the_progress_of_a_build_without_remarks,
+                 wrong_usage_starts_nothing, a_piped_build_shows_progress_and_errors_only_on_standard_error,
+                 the_build_keeps_the_terminal_so_that_swift_test_can_reuse_it,
                  a_second_start_shows_a_leader_with_its_lease, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
