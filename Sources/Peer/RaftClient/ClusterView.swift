@@ -60,7 +60,7 @@ package struct ClusterView: Hashable, Sendable {
     /// The options that select this cluster on the client's machine, such as `--cluster web`.
     package var selectingOptions: [String] = []
 
-    /// The path of `run-cluster.sh` if that script started the peers, so that error messages can
+    /// The path of `run-cluster.sh` if that script manages the peers, so that error messages can
     /// suggest its commands.
     package var script: String?
 

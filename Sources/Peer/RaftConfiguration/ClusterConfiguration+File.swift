@@ -45,6 +45,14 @@ extension ClusterConfiguration {
     /// The relative path of the cluster file in the working directory.
     package static let localPath = "cluster.json"
 
+    /// Returns the command that starts all peers of a cluster file, or `nil` unless the working
+    /// directory is a checkout and the file is its `cluster.json`.
+    package static func launchScript(forFile path: String) -> String? {
+        let script = "./run-cluster.sh"
+        let isLocal = FileUtilities.realPath(path) == FileUtilities.realPath(localPath)
+        return isLocal && FileUtilities.exists(script) ? script : nil
+    }
+
     /// Chooses a cluster file when ``findClusterFile(given:)`` has found none.
     ///
     /// The choice depends on the JSON files in `directory`:

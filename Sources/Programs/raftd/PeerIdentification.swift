@@ -35,7 +35,8 @@ extension ClusterConfiguration {
         guard owner == nil, local.count == 1 else {
             let problems = addressProblems { $0.address.literal.map { [$0] } ?? [] }
             throw PeerIdentificationError(
-                path: path, owner: owner, localPeers: local, problems: problems)
+                path: path, owner: owner, localPeers: local, problems: problems,
+                script: local.count == peers.count ? Self.launchScript(forFile: path) : nil)
         }
         return local[0].id
     }
@@ -84,6 +85,9 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
     /// Problems with the addresses in the cluster file, with one sentence per problem.
     let problems: [String]
 
+    /// The path of `run-cluster.sh`, if that script could start all peers of the file.
+    let script: String?
+
     /// Whether the problem may go away by itself, once the machine has its address and DNS is up to
     /// date.
     private var mayBeTransient: Bool {
@@ -106,7 +110,8 @@ struct PeerIdentificationError: Error, CustomStringConvertible {
         let advice =
             mayBeTransient && !localPeers.isEmpty
             ? ["a name may be outdated: start again later"] : []
-        return ([summary] + advice + problems).joined(separator: "; ")
+        let start = script.map { ["to start all of them, run \($0)"] } ?? []
+        return ([summary] + advice + problems + start).joined(separator: "; ")
     }
 
     private var summary: String {

@@ -184,6 +184,30 @@ def state_advises_a_command_of_the_script(checkout):
     check("resize 4" in checkout.script("restart", 4, status=78), "a new peer needs a resize")
 
 
+def errors_point_to_the_script_while_no_peer_runs(checkout):
+    def errors():
+        return [checkout.run(checkout.programs / "raftd", status=64), checkout.raftctl("state", status=1)]
+
+    check(all("./run-cluster.sh\n" in error for error in errors()), errors())
+    shutil.copy(checkout.file, checkout.directory / "other.json")
+    check("run-cluster" not in checkout.raftctl("state", "--config", "other.json", status=1), "it starts no other file")
+    script = checkout.directory / "run-cluster.sh"
+    renamed = script.rename(script.with_name("renamed"))
+    elsewhere = errors()
+    renamed.rename(script)
+    check(not any("run-cluster" in error for error in elsewhere), elsewhere)
+
+
+def the_next_commands_can_be_pasted_however_the_script_was_called(checkout):
+    # The checkout's path has a space.
+    for start, directory in ((checkout.directory / "run-cluster.sh", ".."), ("run-cluster.sh", ".")):
+        commands = checkout.run("bash", start, directory=directory).split("Next:\n")[1]
+        # The playground would run until it is interrupted.
+        output = checkout.run("bash", "-ec", commands.replace(" play ", " play --help "), directory=directory)
+        check(output.endswith("Stopped 5 peers.\n"), output)
+        shutil.rmtree(checkout.directory / ".run")
+
+
 def the_peers_stay_within_reach_whatever_the_file_says(checkout):
     checkout.script()
     first = checkout.pid(1)
@@ -342,7 +366,7 @@ def causes_of(line):
         return [(f"votes for peer {found[1]} in term {found[2]}\n", int(found[3]) - 1)]
     if found := re.search(r"follows peer (\d+), the leader of term (\d+)", line):
         return [(f"peer {found[1]}: leads term {found[2]} ", 1)]
-    if found := re.search(r"peer (\d+): starts an election in term (\d+), because the leader handed over", line):
+    if found := re.search(r"peer (\d+): starts an election in term (\d+), because the previous leader handed over", line):
         return [(f"hands term {int(found[2]) - 1} over to peer {found[1]}\n", 1)]
     return []
 
@@ -437,6 +461,8 @@ def main():
                  the_store_survives_the_loss_of_one_data_directory,
                  the_first_peers_start_again_after_resizes_have_replaced_them,
                  state_advises_a_command_of_the_script,
+                 errors_point_to_the_script_while_no_peer_runs,
+                 the_next_commands_can_be_pasted_however_the_script_was_called,
                  the_peers_stay_within_reach_whatever_the_file_says,
                  sighup_restart_and_resize_apply_an_edited_file,
                  frozen_peers_thaw_and_stop_without_being_killed,

@@ -246,11 +246,14 @@ struct CommandContext {
     ///
     /// One is the command's timeout, so that a message can say how long the command waited. The
     /// other is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
-    /// added only if that script started the cluster.
+    /// added only if that script has started the cluster, or could start it now.
     func addingDiagnosticDetails(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout
         view.script = DevelopmentCluster.find()?.launchScriptPath(forClusterFile: view.fileName)
+        if view.script == nil, view.isStoppedOnLoopback {
+            view.script = ClusterConfiguration.launchScript(forFile: view.fileName)
+        }
         return view
     }
 

@@ -49,6 +49,12 @@ extension Finding.Code {
 }
 
 extension ClusterView {
+    /// Whether all peers have loopback addresses, and no process listens at any of them.
+    package var isStoppedOnLoopback: Bool {
+        peers.allSatisfy { $0.unreachableReason == .refused }
+            && machines.areLoopback(peers.map(\.id))
+    }
+
     private var replyTimeoutPhrase: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
 
     /// A phrase that explains the lack of a majority, such as `only 1 of 3 peers answers`.
@@ -67,6 +73,7 @@ extension ClusterView {
     /// Returns advice on how to regain a majority, given the members that did not reply.
     fileprivate func noMajorityRemedy(absent: [NodeID]) -> Remedy {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
+        if let script, isStoppedOnLoopback { return "start them with \(.script(script))" }
         let blocked = peersPossiblyBehindFirewall(among: absent)
         guard absent.count < members.count else {
             return "\(noAnswerRemedy(mayBeFirewall: !blocked.isEmpty))"
