@@ -96,6 +96,25 @@ struct MultiClusterTests {
     }
 
     @Test(
+        "a service finds its own cluster's file, whatever that is called and even if it is broken",
+        arguments: [
+            ("web", nil, "web.json"), ("web", "cluster.json", "web.json"),
+            ("web", "a-copy.json", "a-copy.json"), ("mail", "web.json", "cluster.json"),
+            ("broken", "cluster.json", "broken.json"), ("unknown", nil, nil), ("", nil, nil),
+        ] as [(String, String?, String?)])
+    func ownCluster(name: String, usual: String?, expected: String?) throws {
+        let files = [
+            "a-copy.json": file("web", port: 7_003), "broken.json": "{",
+            "cluster.json": file("mail", port: 7_002), "web.json": file("web", port: 7_001),
+        ]
+        try withDirectory(files) { directory in
+            let found = ParsedArguments.findFile(
+                ofCluster: name, usual: usual.map { "\(directory)/\($0)" }, in: directory)
+            #expect(found == expected.map { "\(directory)/\($0)" })
+        }
+    }
+
+    @Test(
         "--cluster accepts only a plain name, and cannot be combined with --config or --all",
         arguments: [
             ("../web", "such as web"), ("web.json", "such as web"),

@@ -31,12 +31,30 @@ extension ParsedArguments {
     /// Chooses the path of the cluster file from the first source that provides one, or returns
     /// `nil`.
     ///
-    /// The sources are the given path, `RAFT_CONFIG`, a cluster started by `run-cluster.sh`, and
-    /// finally the file that `raftd` would use.
+    /// The sources are the given path, `RAFT_CONFIG`, the cluster that `RAFT_CLUSTER` names, a
+    /// cluster started by `run-cluster.sh`, and finally the file that `raftd` would use.
     static func preferredConfigurationPath(given path: String?) -> String? {
-        let isNamed = path != nil || Environment.inherited["RAFT_CONFIG"]?.isEmpty == false
-        if !isNamed, let running = DevelopmentCluster.find()?.configurationPath { return running }
-        return ClusterConfiguration.findClusterFile(given: path)
+        let environment = Environment.inherited
+        let found = ClusterConfiguration.findClusterFile(given: path)
+        guard path == nil, environment["RAFT_CONFIG"]?.isEmpty != false else { return found }
+        let usual = DevelopmentCluster.find()?.configurationPath ?? found
+        return environment["RAFT_CLUSTER"].flatMap { findFile(ofCluster: $0, usual: usual) }
+            ?? usual
+    }
+
+    /// Returns the file of the cluster with the given name, or `nil` if there is none.
+    ///
+    /// A service's unit learns only the name of its cluster, and a file that was written by hand can
+    /// have any name. `usual` is the file that `raftctl` would choose outside of a service.
+    static func findFile(
+        ofCluster name: String, usual: String?,
+        in directory: String = ClusterConfiguration.systemDirectory
+    ) -> String? {
+        let installed = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
+        let named = installed.first { $0 == "\(directory)/\(name).json" }
+        let candidates = [usual, named].compactMap(\.self) + installed
+        // If the cluster's own file is broken, the user must see its error, and not another cluster.
+        return candidates.first { (try? ClusterConfiguration.load($0))?.cluster == name } ?? named
     }
 
     /// Returns the validated value of `--cluster`, or `nil` if the flag is absent.

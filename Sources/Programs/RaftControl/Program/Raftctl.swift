@@ -139,6 +139,8 @@ package enum Raftctl {
                 RAFT_CONFIG names, cluster.json in the working directory,
                 /etc/raft/cluster.json, or the only *.json in /etc/raft. In a checkout where
                 run-cluster.sh has a cluster running, that cluster comes before cluster.json.
+                Inside a service, the cluster that RAFT_CLUSTER names comes right after
+                RAFT_CONFIG.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
                 requests and accepts only signed replies. If you may not read the key file,
