@@ -26,6 +26,14 @@ extension Preflight {
                 report.add(
                     placement.problem == nil ? .good : .doubtful,
                     "\(name): \(placement.problem ?? found)")
+                if placement.interface.hardwareAddress == nil {
+                    report.add(
+                        .doubtful,
+                        "\(floating.host) cannot be announced on "
+                            + "\(placement.interface.name.printable), which has no neighbour "
+                            + "discovery, so clients reach it only if you move their route: see "
+                            + "\"Floating addresses and load balancers\" in the manual")
+                }
             } catch {
                 report.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")

@@ -16,7 +16,7 @@ package struct NetworkInterface: Hashable, Sendable {
     /// The Ethernet address of the interface.
     ///
     /// The value is `nil` if the interface is not Ethernet or does not use ARP, as with a tunnel.
-    /// On such a link, there is no need to announce a new IP address to neighbouring machines.
+    /// On such a link, a new IP address cannot be announced to neighbouring machines.
     package let hardwareAddress: [UInt8]?
 }
 
