@@ -10,11 +10,13 @@ extension Finding.Code {
     ) {
         let first = $0.view.machines.namesJoinedByAnd([$0.peers[0]])
         let others = $0.view.machines.namesJoinedByAnd(Array($0.peers.dropFirst()))
+        let firewall =
+            $0.isLoopback ? "this machine's firewall" : "the firewalls in both directions"
+        // A peer can have a key from --key-file, which the cluster file does not show.
+        let hasKeys = $0.view.hasKeys || $0.view.reports.contains { $0.key != nil }
         return Sentence(
             "the path between \(first) and \(others) is cut",
-            remedy: $0.isLoopback
-                ? "check that they have the same keys"
-                : "check the firewalls, in both directions, and the keys")
+            remedy: "check \(firewall)\(hasKeys ? ", and that the peers have the same keys" : "")")
     }
 
     /// A peer is still probing whether it can reach all other members.
