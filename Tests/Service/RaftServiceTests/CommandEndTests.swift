@@ -51,6 +51,27 @@ struct CommandEndTests {
         }
     }
 
+    @Test(
+        "the state report says that the check has timed out, until it passes or another run fails",
+        arguments: [TaskFailure.tookTooLong, .ended(.status(1))])
+    func checkTimeout(failure: TaskFailure) {
+        var rig = Rig.running()
+        var reported: [Bool?] = []
+        func take(_ input: ServiceInput) {
+            rig.take(input)
+            reported.append(rig.state()?.command?.hasCheckTimedOut)
+        }
+        take(.guardReport(.checked(.failing(inARow: 1, failure))))
+        take(.guardReport(.checked(.passing)))
+        take(.guardReport(.checked(.failing(inARow: 3, failure))))
+        take(.commandEnded(143, .check))
+        rig.leadOn(for: .milliseconds(300))
+        rig.take(.guardReport(.started(Term(5), process: 900)))
+        take(.commandEnded(1, .itself))
+        let isSlow = failure == .tookTooLong
+        #expect(reported == [isSlow, false, isSlow, isSlow, false])
+    }
+
     @Test("the state report and the metrics show the time until the service is restarted")
     func nextTry() {
         var rig = Rig.running()

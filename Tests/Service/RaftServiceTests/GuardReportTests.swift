@@ -35,7 +35,7 @@ struct GuardReportTests {
         let room = "the system has no room for another process"
         #expect(
             rig.messages(of: "commandUnhealthy") == [
-                "the check of ./svc took too long, once",
+                "the check of ./svc took too long, once; if the service is only slow, raise --check-timeout",
                 "the check of ./svc could not be started: \(room), 2 times in a row",
             ])
         #expect(

@@ -77,6 +77,31 @@ struct FindingTests {
     }
 
     @Test(
+        "a broken path is blamed on keys only if the file or a peer has one",
+        arguments: [false, true], [nil, "0a1b2c3d"])
+    func cutAndKeys(hasKeyFile: Bool, peersKey: String?) throws {
+        var view = try servingView {
+            $0[1].silentMembers = [NodeID(3)]
+            $0[2].key = peersKey
+        }
+        view.hasKeys = hasKeyFile
+        let text = try view.verdict.text(of: #require(view.pathFindings.first))
+        #expect(text.contains("firewall"))
+        #expect(text.contains("keys") == (hasKeyFile || peersKey != nil))
+    }
+
+    @Test(
+        "the remedy names --check-timeout only if the check has timed out",
+        arguments: [[0], [1], [1, 2]], [false, true])
+    func checkTimeout(failedPeers: [Int], hasTimedOut: Bool) throws {
+        var failed = CommandReport(state: .backingOff, timeInState: .zero, exits: 1)
+        failed.failedCheck = true
+        failed.hasCheckTimedOut = hasTimedOut
+        let view = try servingView { for index in failedPeers { $0[index].command = failed } }
+        #expect(view.texts.first?.contains("--check-timeout") == hasTimedOut)
+    }
+
+    @Test(
         "a broken path between two followers makes them not ready in a cluster of three, but not in a cluster of five"
     )
     func cutMajority() throws {

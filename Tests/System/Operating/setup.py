@@ -106,6 +106,31 @@ def init_refuses_a_job_and_an_umbrella(setup):
     refuses(host, "raftctl init jobs db1 --unit all", "write --unit part.service instead", 78)
 
 
+def init_and_update_warn_of_an_address_in_a_tunnel(setup):
+    host = setup.first
+    # Like a tunnel, this interface has no neighbour discovery.
+    host.type("ip link add wg0 up arp off type veth peer name wg1 && ip link set wg1 up")
+    host.type("ip address add 10.8.0.11/24 dev wg0")
+    said = host.type("raftctl init vpn db1 --election-timeout 300ms --floating-ip 10.8.0.99")
+    check("10.8.0.99 cannot be announced on wg0" in said and "in the manual" in said, said)
+    check("announced" not in host.enter("raftctl", "check").stdout, "check is not affected")
+    said = host.type("raftctl update vpn --floating-ip 10.8.0.98")
+    check("10.8.0.98 cannot be announced on wg0" in said, said)
+    said = host.type("raftctl update vpn --floating-ip 10.0.1.98")
+    check("announced" not in said, said)
+    host.type("raftctl leave vpn --undo && rm -r /var/lib/raft/vpn* && ip link delete wg0")
+
+
+def a_check_that_times_out_is_answered_with_its_option(setup):
+    host = setup.first
+    init = "raftctl init slow db1 --floating-ip 10.0.1.98 --check-command 'test ! -e /srv/rush || sleep 60'"
+    host.type("touch /srv/rush")
+    refuses(host, init, "raise --check-timeout")
+    host.type(f"rm /srv/rush && {init} && touch /srv/rush")
+    wait(lambda: "raise --check-timeout" in host.enter("raftctl", "check").stdout, "check names the option", 60)
+    host.type("raftctl leave slow --undo && rm -r /var/lib/raft/slow* /srv/rush")
+
+
 def init_and_join_warn_about_units(setup):
     host = setup.first
     host.write("/srv/docker", "#!/bin/sh\n", 0o755)
@@ -273,7 +298,8 @@ def a_former_unit_ends_with_its_peer(setup):
     wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
 
 
-STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_join_warn_about_units,
+STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
+         a_check_that_times_out_is_answered_with_its_option, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,

@@ -108,6 +108,10 @@ package struct CommandReport: Hashable, Sendable {
     /// In that case ``lastStatus`` is meaningless.
     package var failedCheck = false
 
+    /// Whether the health check that is failing now, or that stopped the last run, took longer than
+    /// `--check-timeout`.
+    package var hasCheckTimedOut = false
+
     /// The number of times within the last hour that the service was stopped because the leader
     /// lease expired.
     ///
@@ -181,6 +185,9 @@ package struct CommandReport: Hashable, Sendable {
     /// leader, or if the peer knows of no such reason.
     package var passOverReason: PassOverReason?
 
+    /// What to do about a health check that has timed out.
+    package static let checkTimeoutAdvice = "if the service is only slow, raise --check-timeout"
+
     /// Returns a short description of a list of addresses.
     ///
     /// Two peers with the same addresses get the same description, whatever the order.
@@ -219,6 +226,7 @@ extension CommandReport: WireObject {
         failures = try fields.numberIfPresent("failures")
         startDoubt = try fields.textIfPresent("doubt")
         failedCheck = try fields.flagIfPresent("failedCheck")
+        hasCheckTimedOut = try fields.flagIfPresent("slowCheck")
         interruptions = try fields.numberIfPresent("interruptions")
         suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
         cleanupFailure = try fields.textIfPresent("cleanup")
@@ -253,6 +261,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(startDoubt, "doubt")
         fields.writeIfSet(failedCheck, "failedCheck")
+        fields.writeIfSet(hasCheckTimedOut, "slowCheck")
         try fields.writeIfPresent(interruptions, "interruptions")
         try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")
         fields.writeIfPresent(cleanupFailure, "cleanup")

@@ -4,8 +4,10 @@ internal import RaftPOSIX
 
 /// A completed run of an external program, such as `systemctl`, that a setup command has started.
 struct CompletedProcess {
-    let hasSucceeded: Bool
+    let exit: ChildExit
     let output: String
+
+    var hasSucceeded: Bool { exit == .status(0) }
 
     /// The environment variables that systemd gives to a unit.
     ///
@@ -24,7 +26,7 @@ struct CompletedProcess {
         var bytes: [UInt8] = []
         while let more = try reader.readNextChunk() { bytes += more }
         output = String(systemBytes: bytes)
-        hasSucceeded = try child.wait() == .status(0)
+        exit = try child.wait()
     }
 
     private static func startChildProcess(

@@ -147,7 +147,8 @@ enum FirstStartStatus: Equatable {
         if command.health.failedRuns > 0 || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
             let problem = command.problemDescription ?? "exited\(status)"
-            self = .failed(command.failedCheck ? "failed its check" : problem)
+            self = .failed(
+                (command.failedCheck ? "failed its check" : problem) + command.checkTimeoutNote)
         } else if command.health.isProven {
             self = .done
         } else {

@@ -81,10 +81,15 @@ extension Installation {
             if failure != nil { Poll.sleep(for: .milliseconds(200)) }
             let run = try CompletedProcess("sh", arguments + variables + ["/bin/sh", "-c", check])
             if run.hasSucceeded { return nil }
-            failure = run.singleLineOutput
+            let hasTimedOut = run.exit == .status(Self.timeoutStatus)
+            failure =
+                run.singleLineOutput + (hasTimedOut ? " (\(CommandReport.checkTimeoutAdvice))" : "")
         }
         return failure
     }
+
+    /// The exit status of `trialScript` if it has killed a check that took too long.
+    private static let timeoutStatus: CInt = 137
 
     /// A shell script that runs a health check under the same conditions as `raftd` would.
     ///
@@ -141,7 +146,7 @@ extension Installation {
                 --groups=${groups:-${gid%%,*}} --bounding-set=$bounding --inh-caps=$ambient \
                 --ambient-caps=$ambient xargs -0 /bin/sh -c "$run" sh 3>&1 >$output 2>&1)
         status=$?
-        [ $status = 137 ] && printf 'takes more than %s s' "$limit" || printf %s "fails${code:+ with status $code}"
+        [ $status = \#(timeoutStatus) ] && printf 'takes more than %s s' "$limit" || printf %s "fails${code:+ with status $code}"
         [ -s $output ] && printf ': ' && tail -c 500 $output
         rm $output
         exit $status

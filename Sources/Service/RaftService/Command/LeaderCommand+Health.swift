@@ -146,6 +146,15 @@ extension LeaderCommand {
         step.log(.healthCheckFinished(settings.name, result))
     }
 
+    /// Whether the health check that is failing now, or that stopped the last run, took too long.
+    var hasCheckTimedOut: Bool {
+        guard lastCheckFailure == .tookTooLong else { return false }
+        if run?.checkFailure != nil || machineHealthCheck?.result?.failure != nil { return true }
+        // The last run does not explain a newer problem.
+        if case .cannotStart = phase { return false }
+        return exitTracker.hasFailedCheck && run?.problem == nil
+    }
+
     /// Adds the result of the `--check-on all` health check to a report, if the service is not
     /// running on this peer.
     func addMachineHealth(to report: inout CommandReport) {

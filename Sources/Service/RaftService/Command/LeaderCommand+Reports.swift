@@ -181,8 +181,9 @@ extension LeaderCommand {
 
     /// Marks the running service as healthy or failing, according to the result of a health check.
     ///
-    /// Does nothing if the service is not running.
+    /// If the service is not running, only the kind of the failure is remembered.
     mutating func applyHealthCheckResult(_ result: HealthCheckResult, at now: Instant) {
+        if case .failing(_, let failure, _) = result { lastCheckFailure = failure }
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
         if isFailing != wasFailing { enterRunStage(.running(isFailingCheck: isFailing), at: now) }

@@ -81,6 +81,8 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// It is `nil` unless the guard process has been ordered to run that check.
     var machineHealthCheck: MachineHealthCheck?
+    /// How the health check last failed, even if it has passed since then.
+    var lastCheckFailure: TaskFailure?
     /// Since when a floating address has been present on this machine, or `nil` if none is present.
     ///
     /// The time is reset whenever the guard process adds or removes the addresses.
@@ -383,6 +385,7 @@ extension LeaderCommand {
             lastStatus: exitTracker.lastStatus.map { UInt64($0) }, reason: unkillableProcess)
         report.cleanupFailure = failedCleanup?.problem
         report.failedCheck = exitTracker.hasFailedCheck
+        report.hasCheckTimedOut = hasCheckTimedOut
         interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
         report.unit = settings.unit

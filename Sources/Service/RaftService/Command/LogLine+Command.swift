@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftWire
 
 extension LogLine {
     static func commandStarted(_ name: String, _ process: UInt32, _ term: Term) -> LogLine {
@@ -133,7 +134,8 @@ extension LogLine {
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
                 "the check of \(name) \(describe(failure)), \(describeConsecutiveFailures(count))"
-                    + (output.isEmpty ? "" : ": \(output)"))
+                    + (output.isEmpty ? "" : ": \(output)")
+                    + (failure == .tookTooLong ? "; \(CommandReport.checkTimeoutAdvice)" : ""))
         }
     }
 

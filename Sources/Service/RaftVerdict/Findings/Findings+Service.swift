@@ -29,7 +29,9 @@ extension Finding.Code {
         "serviceFails", .outage, label: .failure("failing")
     ) {
         $0.unitFailureSentence
-            ?? Sentence("the service on \($0.names) \($0.detail)", remedy: $0.seeLog)
+            ?? Sentence(
+                "the service on \($0.names) \($0.detail)",
+                remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
     }
 
     /// The leader's standby, a service that is started ahead of time, is not ready to work yet.

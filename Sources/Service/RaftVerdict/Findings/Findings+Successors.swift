@@ -52,7 +52,9 @@ extension Finding.Code {
     package static let checkFails = Finding.Code(
         "checkFails", .warning, label: .failure("failing")
     ) {
-        Sentence("the health check fails on \($0.names)", remedy: $0.seeLog)
+        Sentence(
+            "the health check fails on \($0.names)",
+            remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
     }
 
     /// The service fails on the leader, and a follower that might work has poor links.
@@ -108,7 +110,8 @@ extension Wording {
 
     fileprivate var fixAndRehearse: Remedy {
         let rehearse = AdvisedCommand.raftctl(["rehearse"] + peers.map(view.machines.argument))
-        return "fix the error in the journal there, and then test the fix with \(rehearse)"
+        return addingCheckTimeoutAdvice(
+            to: "fix the error in the journal there, and then test the fix with \(rehearse)")
     }
 
     /// The advice for a machine that is known to be unable to start the service, which a rehearsal

@@ -61,6 +61,6 @@ extension FailedRun {
             // The service has been restarted already.
             default: report.lastStatus.map { "exited with status \($0)" }
             }
-        return "the service on \(name) \(problem ?? "failed")"
+        return "the service on \(name) \(problem ?? "failed")\(report.checkTimeoutNote)"
     }
 }

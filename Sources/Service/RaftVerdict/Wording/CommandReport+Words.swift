@@ -27,6 +27,11 @@ extension CommandReport {
         problemDescription.map { problem == .obstructed ? "does not run, because \($0)" : $0 }
     }
 
+    /// Advice in parentheses to append to a failure, which is empty unless the check has timed out.
+    package var checkTimeoutNote: String {
+        hasCheckTimedOut ? " (\(Self.checkTimeoutAdvice))" : ""
+    }
+
     /// A phrase for a service in a crash loop, such as `keeps failing with status 1, 3 times in a
     /// row`.
     private var repeatedFailureDescription: String {

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftWire
 
 /// The message for a finding, which consists of what is wrong and one next step for the operator.
 package struct Sentence: Sendable {
@@ -63,6 +64,13 @@ struct Wording {
     var seeLog: Remedy {
         guard let script = view.script else { return "see the journal there" }
         return "see \(.script(script, "logs"))"
+    }
+
+    /// Returns the remedy for a failing service, which also names `--check-timeout` if the health
+    /// check has timed out on one of the finding's machines.
+    func addingCheckTimeoutAdvice(to remedy: Remedy) -> Remedy {
+        let hasTimedOut = peers.contains { view.report(of: $0)?.command?.hasCheckTimedOut == true }
+        return hasTimedOut ? "\(CommandReport.checkTimeoutAdvice); otherwise, \(remedy)" : remedy
     }
 
     /// The commands that give this machine's files to the finding's machines.
