@@ -61,7 +61,8 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
         return found[-1][1]
     uncommitted = [f"entry 1, term {term}, not committed"]
     check(step("adds it to its log") == [uncommitted if peer == leader else [] for peer in viewer.peers], "it arrives")
-    check(step("which is a majority").count(uncommitted) > len(viewer.peers) / 2, "a majority has it, uncommitted")
+    unknown = [f"entry 1, term {term}, does not know yet whether entry 1 is committed"]
+    check(step("which is a majority").count(unknown) > len(viewer.peers) / 2, "a majority has it, but nobody knows")
     check(step("is committed")[leader - 1] == [f"entry 1, term {term}, committed"], "the leader commits it")
 
 
@@ -219,6 +220,8 @@ def a_commit_is_not_undone_when_every_peer_has_forgotten_it(viewer):
         viewer.click(f"Power off peer {peer}")
     captions = viewer.browser.run(LOG_CAPTIONS)
     check(all(one == [f"does not know yet that entry {last} is committed", False] for one in captions), captions)
+    names = [name for peer in viewer.peers for name in viewer.browser.run(entry_names(peer))]
+    check(all("does not know yet that" in name for name in names), names)
     viewer.screenshot("forgotten")
     for peer in viewer.peers:
         viewer.click(f"Restore peer {peer}")

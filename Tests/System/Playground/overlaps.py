@@ -69,6 +69,8 @@ def compare(viewer, history):
     for peer in truth.states:
         row = [parse_entry(name) for name in shown["rows"][peer - 1]]
         check(truth.agrees_with_row(peer, row), f"a false log of peer {peer}: {evidence}")
+        denied = [parse_entry(name) for name in shown["rows"][peer - 1] if "not committed" in name]
+        check(all(truth.may_be_uncommitted(index, term) for index, term, _ in denied), f"a false name: {evidence}")
         check(truth.agrees_with_caption(peer, *shown["captions"][peer - 1]), f"a false caption of {peer}: {evidence}")
     return facts["kind"]
 

@@ -92,11 +92,14 @@ class Truth:
             and (not is_committed or self.history.committed_terms.get(index, term) == term)
             for age, (index, term, is_committed) in enumerate(reversed(row)))
 
+    def may_be_uncommitted(self, index, term):
+        return self.history.committed_terms.get(index) != term
+
     def agrees_with_caption(self, peer, text, is_warning):
         """Whether the words below a log are true of its last entry."""
         index, term = self.states[peer]["lastLogIndex"], self.states[peer]["lastLogTerm"]
         if "not committed" in text:
-            return is_warning and self.history.committed_terms.get(index) != term
+            return is_warning and self.may_be_uncommitted(index, term)
         if "committed" in text:
             return not is_warning and write_committed(self, index, term)
         return is_warning == ("replaced" in text)

@@ -104,7 +104,7 @@ def entry_names(peer):
 
 
 def parse_entry(name):
-    index, term, state = re.fullmatch(r"entry (\d+), term (\d+), (committed|not committed)", name).groups()
+    index, term, state = re.fullmatch(r"entry (\d+), term (\d+), (committed|not committed|does not know .*)", name).groups()
     return int(index), int(term), state == "committed"
 
 

@@ -59,10 +59,11 @@ class LogRow {
 
 function entryElement(entry, column) {
   const { index, term, status } = entry;
-  // The box and its name show the peer's own commit index. The title adds what the peer does not know.
+  // The box shows the peer's own commit index. The title and the name add what the peer does not know.
   const isCommitted = status === "known";
   const title = isCommitted ? `entry ${index} is committed` : describeLog([entry]);
-  const name = `entry ${index}, term ${term}, ${isCommitted ? "committed" : "not committed"}`;
+  const state = { known: "committed", uncommitted: "not committed" }[status] ?? title;
+  const name = `entry ${index}, term ${term}, ${state}`;
   const content = element(entry.isEmpty ? "i" : "b", {}, entryName(entry) || "…");
   const item = element("li", { "aria-label": name, title, "class": isCommitted && "committed" },
     element("span", { class: "index" }, `${index}${isCommitted ? " ✓" : ""}`),
