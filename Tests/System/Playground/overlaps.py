@@ -65,7 +65,7 @@ def compare(viewer, history):
     if found := re.match(r"Peer (\d) leads term (\d+)", shown["headline"]):
         check(truth.leads(int(found[1]), int(found[2])), f"a false headline: {evidence}")
     else:
-        check(not truth.has_working_leader(), f"the headline misses the leader: {evidence}")
+        check(not any(truth.leads(peer) for peer in truth.states), f"the headline misses a leader: {evidence}")
     for peer in truth.states:
         row = [parse_entry(name) for name in shown["rows"][peer - 1]]
         check(truth.agrees_with_row(peer, row), f"a false log of peer {peer}: {evidence}")

@@ -168,6 +168,15 @@ def a_frozen_leader_is_replaced_and_then_follows(viewer):
     check(viewer.play.process_of(old)[0] == pid, "the same process continues")
 
 
+def the_headline_names_a_leader_that_has_lost_its_lease(viewer, old):
+    """That may last for only a moment, so this goes back to the end of the lease."""
+    viewer.browser.run(f"player.select(player.recording.expiredLeases.findLast(({{ peer }}) => peer === {old - 1}))")
+    viewer.reads("#passage", f"^Peer {old} has lost its lease")
+    viewer.reads(f"[aria-label='Peer {old}']", "leader in term .*has no lease")
+    check("leads term" in viewer.headline(), viewer.headline())
+    viewer.click("Back to live")
+
+
 def a_cut_off_leader_loses_its_lease_before_the_next_one_has_it(viewer):
     viewer.reads("#peers", "holds the lease")
     old, _ = replace_the_leader(viewer, viewer.click, "Cut off", "cut off")
@@ -181,6 +190,7 @@ def a_cut_off_leader_loses_its_lease_before_the_next_one_has_it(viewer):
     expired = viewer.browser.run("player.recording.expiredLeases.map(({ peer }) => peer + 1)")
     check(old in expired, f"the picture marks the end of the lease of {expired}")
     viewer.screenshot("partition")
+    the_headline_names_a_leader_that_has_lost_its_lease(viewer, old)
     viewer.agreed_leader(without=old)
     restore(viewer, viewer.click, old)
 

@@ -183,7 +183,7 @@ class ObservedRecording extends Recording {
     if (this.lives.some((life) => !life.length)) return;
     const hasLeader = hasReachableLeader(this.latestStates);
     if (hasLeader === this.leaderChanges.at(-1)?.hasLeader) return;
-    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: actingLeaderOf(this.latestStates) >= 0 });
+    this.leaderChanges.push({ at: event.at, hasLeader, isCutOff: leaderByRole(this.latestStates) >= 0 });
   }
 
   latestState(peer) { return this.lives[peer].at(-1)?.after ?? this.firstStates[peer]; }
@@ -289,6 +289,12 @@ const TRANSITION_WORDS = {
 function hasReachableLeader(states) {
   const leader = states[actingLeaderOf(states)];
   return Boolean(leader && !isSeparated(leader));
+}
+
+/** Returns the index of the running peer that has the role of leader in the latest term, or -1 if none has the role. */
+function leaderByRole(states) {
+  const leaders = states.filter(({ process, role }) => process === "running" && role === "leader");
+  return states.indexOf(leaders.find(({ term }) => term === highestTerm(leaders)));
 }
 
 /** Returns the index of the peer that acts as the leader, or -1 if there is none.

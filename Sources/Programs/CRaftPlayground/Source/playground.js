@@ -186,7 +186,7 @@ class Playground {
     this.electionRecords = JSON.parse(text);
     const hasLeader = actingLeaderOf(this.live.latestStates) >= 0;
     if (!hasLeader && this.player.isFollowing) {
-      this.showProblem("There is no leader now, so the replay shows the previous election.", STEP_DURATION);
+      this.showProblem("There is no new leader yet, so the replay shows the previous election.", STEP_DURATION);
     }
     this.startReplay();
   }
@@ -243,7 +243,7 @@ class Playground {
   showHeadline(states) {
     const { isFollowing, story, recording } = this.player;
     const { problem } = this.connection;
-    const leader = actingLeaderOf(states);
+    const leader = leaderByRole(states);
     const { term, fault, isInMinority } = states[leader] ?? {};
     let headline = leader < 0 ? "No leader" : `Peer ${recording.peers[leader]} leads term ${term}`;
     if (fault) headline += ", but is cut off";
