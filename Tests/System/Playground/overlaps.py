@@ -95,6 +95,19 @@ def check_replay(viewer, history):
     viewer.click("Back to live")
 
 
+def the_pre_vote_explains_why_a_follower_that_has_timed_out_keeps_its_term(viewer):
+    """Random buttons rarely leave the leader alone for that long."""
+    history = History()
+    leader, _ = viewer.agreed_leader()
+    follower = next(peer for peer in viewer.peers if peer != leader)
+    viewer.click(f"Cut off peer {follower}")
+    viewer.reads(f"[aria-label='Peer {follower}']", "asks for pre-votes")
+    viewer.click(f"Restore peer {follower}")
+    wait(lambda: compare(viewer, history) == "keptTerm", "the page explains why the term has stayed")
+    check("Without the pre-vote" in viewer.text("#passage"), viewer.text("#passage"))
+    check(viewer.text("#rule").startswith("Not in Figure 2"), viewer.text("#rule"))
+
+
 def the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win(viewer):
     """Random buttons rarely get here: the cut-off peers stay in the old term, while the guard raises the others'."""
     history = History()
@@ -137,5 +150,6 @@ def the_page_stays_true_while_faults_overlap(viewer):
 
 
 if __name__ == "__main__":
-    run_with_three_and_five_peers(the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win,
+    run_with_three_and_five_peers(the_pre_vote_explains_why_a_follower_that_has_timed_out_keeps_its_term,
+                                  the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win,
                                   the_page_stays_true_while_faults_overlap)

@@ -3,6 +3,9 @@
 The kinds of facts are those of sentences.js. Each has a function here, and a kind without one fails the test.
 """
 
+import collections
+import json
+
 COMPARED_FIELDS = ("role", "term", "holdsLease", "commitIndex", "lastLogIndex", "lastLogTerm")
 
 
@@ -16,6 +19,23 @@ class History:
         self.last_faults = {}
         # For each peer, the highest term that existed when its last fault began.
         self.terms_at_fault = {}
+        # For each peer, all terms for which it has asked in a pre-vote, and those for which it did in its last cut.
+        self.pre_votes = collections.defaultdict(set)
+        self.pre_votes_in_cut = collections.defaultdict(set)
+
+    def add_pre_votes(self, records):
+        faults = {}
+        for record in records:
+            if "peer" in record:
+                peer, fault = record["peer"], record["fault"]
+                if fault and faults.get(peer, fault) != fault:
+                    self.pre_votes_in_cut[peer].clear()
+                faults[peer] = fault
+            arguments = json.loads(record.get("datagram", "{}")).get("args", {})
+            if arguments.get("preVote"):
+                self.pre_votes[record["from"]].add(arguments["term"])
+                if faults.get(record["from"]) == "cut-off":
+                    self.pre_votes_in_cut[record["from"]].add(arguments["term"])
 
     def add(self, truth):
         for peer, state in truth.states.items():
@@ -45,6 +65,7 @@ class Truth:
         split = next(record["experiments"] for record in reversed(records) if "experiments" in record).get("split")
         self.minority = set(split["minority"]) if split and not split["isHealed"] else set()
         history.add(self)
+        history.add_pre_votes(records)
 
     def __repr__(self):
         return f"states {self.states}, faults {self.faults}, minority {self.minority}"
@@ -72,6 +93,10 @@ class Truth:
     def has_working_leader(self):
         latest = max(self.history.leaders, default=0)
         return any(self.leads(peer, latest) and self.reaches_majority(peer) for peer in self.states)
+
+    def has_timed_out_in_cut(self, peer, term):
+        """Whether Figure 2, which has no pre-vote, would have made a peer leave this term while it was cut off."""
+        return term + 1 in self.history.pre_votes_in_cut[peer]
 
     def may_hold(self, peer, index, term):
         """Whether a peer's log can have this entry, given its last one. The log of a silent peer is unknown."""
@@ -164,11 +189,19 @@ def missed_election(truth, peer, term, newTerm, **_):
 def missed_no_election(truth, peer, term, **_):
     return (peer not in truth.faults and truth.states[peer]["term"] == term
             and max(state["term"] for state in truth.history.last_states.values()) == term
-            and truth.history.terms_at_fault.get(peer, term) == term)
+            and truth.history.terms_at_fault.get(peer, term) == term and not truth.has_timed_out_in_cut(peer, term))
+
+
+def is_back_in_term(truth, peer, term):
+    return peer not in truth.faults and all(truth.states[other]["term"] <= term for other in truth.group_of(peer))
 
 
 def resumed(truth, peer, term, **_):
-    return peer not in truth.faults and all(truth.states[other]["term"] <= term for other in truth.group_of(peer))
+    return is_back_in_term(truth, peer, term) and not truth.has_timed_out_in_cut(peer, term)
+
+
+def kept_term(truth, peer, term, **_):
+    return is_back_in_term(truth, peer, term) and term + 1 in truth.history.pre_votes[peer]
 
 
 # Elections ----------------------------------------------------------------------------------------------------------
@@ -256,7 +289,7 @@ CHECKS = {
     "leaderWithoutMajority": leader_without_majority, "noMajority": no_majority,
     "candidateWithoutMajority": candidate_without_majority,
     "followerFault": follower_fault, "oldLeaderFault": follower_fault,
-    "leaderFault": leader_fault, "restarted": restarted,
+    "leaderFault": leader_fault, "restarted": restarted, "keptTerm": kept_term,
     "missedElection": missed_election, "missedNoElection": missed_no_election, "resumed": resumed,
     "elected": elected, "gotMajority": elected, "ownEntry": own_entry, "oldLog": old_log,
     "deposed": stepped_down, "gaveUp": stepped_down, "handedOver": stepped_down, "leaseLost": lease_lost,

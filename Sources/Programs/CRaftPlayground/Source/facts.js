@@ -42,6 +42,7 @@ function restoreFacts(recording, { index, peer: lane, before }) {
   const states = recording.states(index);
   const newTerm = highestTerm(reachableFrom(states, lane));
   if (newTerm > term) return { kind: "missedElection", peer, fault, term, newTerm };
+  if (fault === "cut-off" && hasTimedOut(before)) return { kind: "keptTerm", peer, term };
   return { kind: highestTerm(states) > term ? "resumed" : "missedNoElection", peer, fault, term };
 }
 

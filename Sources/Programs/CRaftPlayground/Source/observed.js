@@ -256,8 +256,12 @@ function majorityOf(size) { return Math.floor(size / 2) + 1; }
 
 function reachesMajority(states, peer) { return reachableFrom(states, peer).length >= majorityOf(states.length); }
 
-function isAskingForPreVotes({ role, process, preVotedAt, heardAt }, time) {
-  return process === "running" && role === "follower" && time - preVotedAt < PRE_VOTE_TIME && !(heardAt > preVotedAt);
+/** Returns whether a peer has asked for pre-votes in its term, and has not heard from a leader since. */
+function hasTimedOut({ preVotedAt, heardAt }) { return preVotedAt !== undefined && !(heardAt > preVotedAt); }
+
+function isAskingForPreVotes(state, time) {
+  const { role, process, preVotedAt } = state;
+  return process === "running" && role === "follower" && hasTimedOut(state) && time - preVotedAt < PRE_VOTE_TIME;
 }
 
 function highestTerm(states) { return Math.max(...states.map(({ term }) => term)); }

@@ -74,6 +74,9 @@ const FAULT_SENTENCES = {
   "higherTerm"),
   missedNoElection: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}. It has missed no `
     + `election, so it stays in term ${term}.`, "respond"),
+  keptTerm: ({ peer, term }) => explanation(`Peer ${peer} is connected again, still in term ${term}: it timed out, but `
+    + "its pre-vote failed. Without the pre-vote, it would return with a higher term and make any leader step down.",
+  "preVote"),
   resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}, in term ${term}. The peers `
     + "that it can reach know of no later term.", "respond"),
   separated: ({ peer }) => explanation(`The network is split. Peer ${peer} is in the minority, so its datagrams `
