@@ -20,6 +20,8 @@ static const char script[] = {
     ,
 #embed "Source/present.js"
     ,
+#embed "Source/narration.js"
+    ,
 #embed "Source/datagrams.js"
     ,
 #embed "Source/walls.js"

@@ -46,11 +46,15 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     rows = ", ".join(entry_names(peer) for peer in viewer.peers)
     viewer.browser.run(f"""window.seen = [];
         new MutationObserver(() => seen.push([page.passage.textContent, page.rule.textContent, [{rows}]]))
-            .observe(page.passage, {{ childList: true }})""")
+            .observe(page.passage, {{ childList: true }});
+        window.times = [];
+        // A busy machine may draw a frame late, which would seem to shorten a step.
+        window.refresh = setInterval(() => player.playground.showPanels(), 100);
+        new MutationObserver(() => times.push(performance.now())).observe(page.passage, {{ childList: true }})""")
     # The cursor lags behind after each heartbeat, and the sentences must wait for it. Here it lags by seconds.
     viewer.browser.run(f"player.moveTo(player.recording.begin); {viewer.button('Write')}.click()")
     viewer.screenshot("write-appended", after=0.9)
-    viewer.screenshot("write-replicated", after=1.2)
+    viewer.screenshot("write-replicated", after=5)
     check(agreed_log(viewer) == ((1, term, True),) and viewer.play.raftctl("get", "x") == "1", "the write is real")
     viewer.reads("#passage", "entry 1 is committed. Only now was the client told of success")
     viewer.screenshot("write-committed")
@@ -64,6 +68,15 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     unknown = [f"entry 1, term {term}, does not know yet whether entry 1 is committed"]
     check(step("which is a majority").count(unknown) > len(viewer.peers) / 2, "a majority has it, but nobody knows")
     check(step("is committed")[leader - 1] == [f"entry 1, term {term}, committed"], "the leader commits it")
+    each_step_can_be_read_and_stays_below_the_next(viewer)
+
+
+def each_step_can_be_read_and_stays_below_the_next(viewer):
+    viewer.browser.run("clearInterval(refresh)")
+    steps, times = viewer.browser.run("[seen.map(([text]) => text).slice(-3), times.slice(-3)]")
+    for text, (start, end) in zip(steps[:-1], itertools.pairwise(times), strict=True):
+        check(end - start > 1000 * len(text.split()) / 7, f"only {end - start} ms for: {text}")
+    check(viewer.sentences() == steps[::-1], viewer.sentences())
 
 
 def lost_arrows_end_on_their_senders_side(viewer):
@@ -204,8 +217,15 @@ def a_phone_shows_a_wide_picture_and_the_whole_sentence(viewer):
     viewer.resize(390, 844)
     viewer.screenshot("phone")
     width, page_width, hidden = viewer.browser.run("""[page.lanes.clientWidth, document.documentElement.scrollWidth,
-        page.rule.getBoundingClientRect().bottom - page.story.getBoundingClientRect().bottom]""")
+        page.earlier.lastChild.getBoundingClientRect().bottom - page.story.getBoundingClientRect().bottom]""")
     check(width > 300 and page_width <= 390 and hidden <= 0, [width, page_width, hidden])
+    shift = viewer.browser.run("""(() => {
+        const top = page.peers.offsetTop;
+        page.pause.click();
+        return page.peers.offsetTop - top;
+    })()""")
+    check(shift == 0, f"pausing moves the buttons by {shift} pixels")
+    viewer.click("Back to live")
     viewer.resize(1280, 720)
     viewer.browser.wait("document.documentElement.scrollHeight === 720")
 

@@ -13,7 +13,13 @@ import random
 import re
 
 from truth import History, Truth
-from viewer import LOG_CAPTIONS, entry_names, parse_entry, run_with_three_and_five_peers
+from viewer import (
+    LOG_CAPTIONS,
+    SENTENCES,
+    entry_names,
+    parse_entry,
+    run_with_three_and_five_peers,
+)
 
 from cluster import check, wait  # isort: skip
 
@@ -33,9 +39,17 @@ def choose_button(generator, truth):
     return generator.choices(list(weights), list(weights.values()))[0]
 
 
+def page_contents(viewer):
+    """A script for what the page shows."""
+    rows = ", ".join(entry_names(peer) for peer in viewer.peers)
+    return f"""{{
+        facts: player.playground.shownFacts, text: {SENTENCES}.join(" "), headline: page.title.textContent,
+        rows: [{rows}], captions: {LOG_CAPTIONS}, top: page.peers.offsetTop,
+    }}"""
+
+
 def read_page_after(viewer, truth):
     """Waits until the page has heard from each running peer after `truth` was taken, and returns what it shows."""
-    rows = ", ".join(entry_names(peer) for peer in viewer.peers)
     script = f"""(() => {{
         const {{ playground }} = player;
         const isNew = (id) => playground.records.some(({{ peer, at }}) => peer === id && at > {truth.time} + 1e5);
@@ -45,10 +59,27 @@ def read_page_after(viewer, truth):
         playground.slowMotion.stop();
         playground.tick();
         playground.showPanels();
-        return {{ facts: playground.shownFacts, text: page.passage.textContent, headline: page.title.textContent,
-                  rows: [{rows}], captions: {LOG_CAPTIONS} }};
+        // The previous sentence stays for the moment in which a write has no entry yet.
+        if (playground.slowMotion.isBeforeStep(playground.narratedTime)) return null;
+        return {page_contents(viewer)};
     }})()"""
     return wait(lambda: viewer.browser.run(script), "the page has heard from all peers", pause=0.1)
+
+
+def check_pause(viewer):
+    """Checks that pausing at this moment changes no sentence, log or leader, and moves nothing."""
+    live, paused = viewer.browser.run(f"""(() => {{
+        player.playground.slowMotion.stop();
+        player.playground.showPanels();
+        const live = {page_contents(viewer)};
+        page.pause.click();
+        const paused = {page_contents(viewer)};
+        page.pause.click();
+        return [live, paused];
+    }})()""")
+    # On a busy machine, the page may say instead that it is waiting for the playground.
+    if live.get("facts") and paused["headline"].startswith("Paused: "):
+        check(paused == live | {"headline": f"Paused: {live['headline']}"}, f"pausing turns {live} into {paused}")
 
 
 def compare(viewer, history):
@@ -80,7 +111,7 @@ def check_replay(viewer, history):
     viewer.reads("[role=status]", "^Replay: ")
     steps = viewer.browser.run("""player.story.steps.map((step) => (step.isDatagram
         ? { ...step.says, loss: step.loss, text: explainDatagram(player.recording, step).text }
-        : explain(step.tie ? tieFacts(step.tie) : eventFacts(player.recording, step))))""")
+        : explainItem(player.recording, step)))""")
     win = next(step["facts"] for step in steps if step.get("facts", {}).get("kind") == "gotMajority")
     voters = {step["from"] for step in steps if step.get("to") == win["peer"] and not step.get("loss")
               and step.get("reply", {}).get("voteGranted") and step["reply"]["term"] == win["term"]}
@@ -111,13 +142,15 @@ def the_pre_vote_explains_why_a_follower_that_has_timed_out_keeps_its_term(viewe
 def the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win(viewer):
     """Random buttons rarely get here: the cut-off peers stay in the old term, while the guard raises the others'."""
     history = History()
-    leader, _ = viewer.agreed_leader()
+    leader, term = viewer.agreed_leader()
     cut_off = [peer for peer in viewer.peers if peer != leader][-(len(viewer.peers) // 2):]
     for peer in cut_off:
         viewer.click(f"Cut off peer {peer}")
     viewer.click(f"Kill peer {leader}")
-    for kind in ("candidateWithoutMajority", "noMajority"):
-        wait(lambda kind=kind: compare(viewer, history) == kind, f"the page explains {kind}")
+    wait(lambda: compare(viewer, history) == "noMajority", "the page explains that there is no majority")
+    # On a busy machine, the candidacy can be over before one comparison is, but its sentence stays on the page.
+    found = viewer.reads("#earlier", rf"guard has made peer (\d) a candidate in term {term + 1}\.")
+    check(viewer.play.own_states()[int(found[1])]["term"] == term + 1, f"a false sentence: {found[0]}")
     for peer in [*cut_off, leader]:
         viewer.click(f"Restore peer {peer}")
 
@@ -141,6 +174,7 @@ def the_page_stays_true_while_faults_overlap(viewer):
             viewer.browser.run("player.playground.problem = undefined")
             # A comparison takes about half a second, and an election timeout about eight of them.
             kinds.update(compare(viewer, history) for _ in range(generator.choice([0, 1, 1, 2, 4, 12])))
+            check_pause(viewer)
     except AssertionError:
         print(f"RAFT_SEED={SEED}, {size} peers: {pressed}")
         raise
@@ -150,6 +184,6 @@ def the_page_stays_true_while_faults_overlap(viewer):
 
 
 if __name__ == "__main__":
-    run_with_three_and_five_peers(the_pre_vote_explains_why_a_follower_that_has_timed_out_keeps_its_term,
-                                  the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win,
+    run_with_three_and_five_peers(the_page_stays_true_when_a_guard_starts_an_election_that_nobody_can_win,
+                                  the_pre_vote_explains_why_a_follower_that_has_timed_out_keeps_its_term,
                                   the_page_stays_true_while_faults_overlap)

@@ -69,6 +69,19 @@ def without_a_leader_the_shortest_timer_is_marked(viewer):
     check([seconds for seconds, is_first in timers if is_first] == [min(timers)[0]], timers)
 
 
+def a_replay_leaves_time_to_read_a_step(viewer):
+    """Plays the first step with a clock of its own."""
+    words = len(viewer.text("#passage").split())
+    milliseconds = viewer.browser.run("""(() => {
+        player.story.goTo(0, true);
+        player.toggle();
+        let passed = 0;
+        for (; player.story.position === 0 && passed < 60000; passed += 100) player.story.advance(100);
+        return passed;
+    })()""")
+    check(1000 * words / 7 < milliseconds < 60000, f"{words} words stay for {milliseconds} ms")
+
+
 def a_click_on_an_arrow_shows_its_json(viewer):
     # Space pauses the picture, so that the arrow does not move away before the click.
     viewer.browser.wait("player.recording.datagrams.filter((one) => one.kind === 'heartbeat').length > 8")
@@ -131,6 +144,7 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     viewer.press("Replay this election")
     viewer.reads("[role=status]", "^Replay: ")
     without_a_leader_the_shortest_timer_is_marked(viewer)
+    a_replay_leaves_time_to_read_a_step(viewer)
     steps = viewer.replay_steps()
     check(f"Peer {old}, the leader, has lost its power" in steps[0][0], steps[0])
     calls = [(call["rpc"], call["from"], call["to"], call.get("args") or call["reply"]) for _, call in steps if call]
@@ -141,9 +155,33 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     check(len(voters) + 1 > len(viewer.peers) / 2 and old not in voters, f"the voters are {voters}")
     check(all(rpc != "TimeoutNow" for rpc, *_ in calls), "no guard has interfered")
     check(viewer.headline() == f"Replay: Peer {leader} leads term {term}", viewer.headline())
+    check(viewer.sentences() == [text for text, _ in reversed(steps[-3:])], viewer.sentences())
     viewer.screenshot("replay")
     viewer.press("Back to live")
     restore(viewer, viewer.click, old)
+
+
+def a_paused_page_keeps_its_sentences_while_the_peers_run_on(viewer):
+    old, _ = viewer.agreed_leader()
+    viewer.press("Pause")
+    headline = viewer.reads("[role=status]", "^Paused: .*")[0]
+    sentences = viewer.sentences()
+    check(all(sentences) and not viewer.browser.run("Boolean(page.earlier.closest('[aria-live]'))"), sentences)
+    check(viewer.browser.run("document.activeElement.textContent") == "Back to live", "the button keeps the focus")
+    viewer.play.act(old, "kill")
+    wait(lambda: any(peer["isLeader"] and id_ != old for id_, peer in viewer.play.state().items()), "a new leader")
+    viewer.reads("#behind", r"is ([2-9]|\d\d) s behind")
+    viewer.screenshot("paused", after=0)
+    for _ in range(2):
+        viewer.click("Details")
+        viewer.browser.run("player.draw()")
+        check((viewer.headline(), viewer.sentences()) == (headline, sentences), viewer.sentences())
+    for key, words in (("ArrowLeft", "^Peer "), ("Home", "at an earlier moment")):
+        viewer.browser.press(key)
+        viewer.reads("#passage", words)
+        wait(lambda: viewer.sentences()[1:] == sentences[:2], f"{key} moves the sentences down")
+    restore(viewer, viewer.click, old)
+    check(not viewer.text("#behind"), "a peer's button returns to the present")
 
 
 def after_kill_the_guard_skips_the_timeout(viewer):
@@ -290,6 +328,7 @@ if __name__ == "__main__":
         a_row_shows_only_the_buttons_that_apply_and_keeps_the_focus,
         after_kill_the_guard_skips_the_timeout, a_frozen_leader_is_replaced_and_then_follows,
         a_cut_off_leader_loses_its_lease_before_the_next_one_has_it,
+        a_paused_page_keeps_its_sentences_while_the_peers_run_on,
         without_a_majority_the_page_says_why_the_term_does_not_climb,
         old_records_are_forgotten, a_page_that_opens_late_can_replay_the_election_and_knows_a_frozen_peer,
         a_slow_playground_is_not_called_stopped, without_the_token_the_page_says_what_to_open,

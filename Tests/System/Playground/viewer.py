@@ -27,17 +27,24 @@ class Viewer:
     def headline(self):
         return self.text("[role=status]")
 
+    def sentences(self):
+        """The current sentence, and then the earlier ones."""
+        return self.browser.run(SENTENCES)
+
     def reads(self, selector, pattern):
         """Waits until the text of an element matches, and returns the match."""
         return wait(lambda: re.search(pattern, self.text(selector)), f"{selector} says {pattern}", pause=0.05)
 
     @staticmethod
     def button(name):
-        return f"[...document.querySelectorAll('button')].find((one) => (one.ariaLabel ?? one.textContent) === {name!r})"
+        """A script for the button with a name. A visible one wins, because a replay has its own Pause."""
+        return f"""[...document.querySelectorAll('button')]
+            .filter((one) => (one.ariaLabel ?? one.textContent) === {name!r})
+            .sort((one, other) => other.checkVisibility() - one.checkVisibility())[0]"""
 
     def wait_for_button(self, name):
         """A peer's row changes its buttons only when the page has heard of the peer's fault."""
-        self.browser.wait(f"{self.button(name)}.checkVisibility()")
+        self.browser.wait(f"{self.button(name)}?.checkVisibility()")
 
     def click(self, name):
         self.wait_for_button(name)
@@ -93,6 +100,9 @@ class Viewer:
             time.sleep(after)
             self.browser.picture(f"{sys.argv[2]}/{name}-{len(self.peers)}.png", whole=False)
 
+
+# A script for the sentences on the page, newest first.
+SENTENCES = "[...document.querySelectorAll('#passage, #earlier li')].map((one) => one.textContent)"
 
 # A script for the words below each peer's log, each with whether it has the warning colour.
 LOG_CAPTIONS = "[...document.querySelectorAll('.log-row p')].map((one) => [one.textContent, one.matches('.notable')])"

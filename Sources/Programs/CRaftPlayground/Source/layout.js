@@ -42,6 +42,7 @@ function buildPlaygroundPage(playground) {
   buildExplanation(playground);
   page.peers = playground.panel.element;
   page["lanes-box"].after(page.peers);
+  page.lanes.after(addToPage("p", "behind", {}));
   buildFooter(playground.settings);
   buildHelp();
   addEventListener("resize", () => playground.player.layOut());
@@ -57,13 +58,8 @@ function buildHeader(playground) {
     target.ariaPressed = String(target.ariaPressed !== "true");
     playground.toggleDetails();
   };
-  const backToLive = () => {
-    playground.showLive();
-    playground.showPanels();
-    page.replay.focus();
-  };
   page.details.before(
-    addToPage("button", "back-to-live", { type: "button", class: "primary", onclick: backToLive }, "Back to live"),
+    addToPage("button", "pause", { type: "button", onclick: () => playground.togglePause() }, "Pause"),
     addToPage("button", "replay", { type: "button", onclick: () => playground.replay() }, "Replay this election"),
     addToPage("button", "show-details", {
       "type": "button", "title": "Also show pre-votes and probes, and count repeated messages", "aria-pressed": "false",
@@ -81,6 +77,9 @@ function buildExplanation({ player }) {
   page["passage-back"].addEventListener("click", () => player.story.goBack());
   page["passage-on"].addEventListener("click", () => player.story.goOn());
   page.story.append(addToPage("pre", "datagram", { "hidden": true, "tabindex": "0", "aria-label": "The datagram" }));
+  // These lines are outside the live region, so that a screen reader announces only the newest sentence.
+  const lines = Array.from({ length: EARLIER_COUNT }, () => element("li"));
+  page.story.append(addToPage("ul", "earlier", { "role": "list", "aria-label": "Earlier sentences" }, ...lines));
   page.headline.after(addToPage("div", "replay-controls", { "role": "group", "aria-label": "Replay" },
     addToPage("span", "replay-position", { class: "quiet" }), page["passage-back"],
     addToPage("button", "replay-play", { type: "button", onclick: () => player.toggle() }, "Pause"),

@@ -1,7 +1,7 @@
 /* The playground's page: it listens to the server, keeps the picture moving, and sends the viewer's actions.
 
-   The page has three modes. Live, the picture follows the present. A click on the picture pauses it, so that the
-   viewer can read a datagram. A replay shows the latest election from a recording of its own. */
+   The page has three modes. Live, the picture follows the present. Paused, the picture and the sentences stand still
+   while the peers run on. A replay shows the latest election from a recording of its own. */
 
 /** How much of the time axis the live view shows, in drawn microseconds. That is about eight real seconds. */
 const LIVE_WIDTH = 11e6;
@@ -43,19 +43,31 @@ class PlaygroundPlayer extends Player {
     const step = Math.max(passed * 2500, remaining * passed / 300);
     const present = prefersReducedMotion() ? scale.end : scale.end - Math.max(0, remaining - step);
     const drawn = Math.min(present, this.playground.slowMotion.advance(passed, scale, this.cursor.time));
-    this.drawing.view = { from: drawn - LIVE_WIDTH * 0.93, to: drawn + LIVE_WIDTH * 0.07 };
+    this.putAtRightEdge(drawn);
     this.moveTo(scale.time(drawn));
     this.recording.horizon = this.cursor.time;
   }
 
+  putAtRightEdge(drawn) { this.drawing.view = { from: drawn - LIVE_WIDTH * 0.93, to: drawn + LIVE_WIDTH * 0.07 }; }
+
+  /** The cursor may still be crossing the votes of an election whose winner the sentence has already named. A paused
+      page must show one moment, so the cursor goes to that of the sentence. */
   stay() {
-    if (this.isFollowing) this.recording.horizon = Infinity;
+    if (!this.isFollowing) return;
+    this.recording.horizon = Infinity;
+    this.moveTo(this.playground.narratedTime);
     super.stay();
+  }
+
+  /** Pauses the live view with the cursor in its usual place. */
+  hold() {
+    this.pause();
+    this.putAtRightEdge(this.scale.drawn(this.cursor.time));
   }
 
   /** Space pauses and continues the live view or the replay. */
   toggle() {
-    if (!this.story) return this.isFollowing ? this.pause() : this.follow();
+    if (!this.story) return this.isFollowing ? this.hold() : this.playground.showLive();
     if (!this.isPlaying && this.story.isAtEnd) this.story.goTo(0, false);
     this.isPlaying = !this.isPlaying;
     return undefined;
@@ -65,7 +77,8 @@ class PlaygroundPlayer extends Player {
   step(direction) {
     if (this.story) return direction > 0 ? this.story.goOn() : this.story.goBack();
     const { datagrams } = this.recording;
-    const index = this.selected?.isDatagram ? this.selected.index + direction : datagrams.length - 1;
+    const index = this.selected?.isDatagram ? this.selected.index + direction
+      : Math.max(0, datagrams.findLastIndex(({ at }) => at <= this.cursor.time));
     return datagrams[index] && this.select(datagrams[index]);
   }
 
@@ -105,6 +118,7 @@ class Playground {
     this.live = new ObservedRecording(settings, { isReplay: false });
     this.panel = new PeerPanel(this.live, (path) => this.perform(path));
     this.slowMotion = new SlowMotion(this.live);
+    this.narration = new Narration();
     this.player = new PlaygroundPlayer(this);
     buildPlaygroundPage(this);
     this.connection = new Connection(settings.run, (records, isNewStream) => this.receive(records, isNewStream));
@@ -142,6 +156,7 @@ class Playground {
       player.scale.cut();
       player.drawing.refresh();
       player.catchUp(passed);
+      this.narrate();
     } else {
       this.slowMotion.stop();
       this.showPanels();
@@ -150,6 +165,7 @@ class Playground {
 
   loadLive() {
     this.hasNewRecords = false;
+    this.loadedRecords = this.records;
     this.live.load(this.records, this.showsDetails);
     this.slowMotion.update();
   }
@@ -161,6 +177,16 @@ class Playground {
     this.loadLive();
     player.show(this.live);
     player.catchUp(0);
+    this.narrate();
+  }
+
+  /** The moment that the live view's sentence and logs describe. */
+  get narratedTime() { return this.slowMotion.write ? this.player.cursor.time : this.live.end; }
+
+  narrate() {
+    const { narration, slowMotion, narratedTime: time } = this;
+    if (narration.current && slowMotion.isBeforeStep(time)) return;
+    narration.add(slowMotion.facts(time) ?? presentFacts(this.live), time);
   }
 
   // What the viewer does ----------------------------------------------------------------------------------------------
@@ -174,7 +200,17 @@ class Playground {
   }
 
   /** Shows a problem in place of the explanation for some milliseconds. */
-  showProblem(text, duration = 5000) { this.problem = { text, until: performance.now() + duration }; }
+  showProblem(text, duration = Math.max(5000, readingTime(text))) {
+    this.problem = { text, until: performance.now() + duration };
+  }
+
+  get currentProblem() { return performance.now() < this.problem?.until ? this.problem : undefined; }
+
+  togglePause() {
+    if (this.player.isFollowing) this.player.hold();
+    else this.showLive();
+    this.showPanels();
+  }
 
   async replay() {
     const { problem, text } = await this.connection.request("GET", "election");
@@ -186,7 +222,8 @@ class Playground {
     this.electionRecords = JSON.parse(text);
     const hasLeader = actingLeaderOf(this.live.latestStates) >= 0;
     if (!hasLeader && this.player.isFollowing) {
-      this.showProblem("There is no new leader yet, so the replay shows the previous election.", STEP_DURATION);
+      const notice = "There is no new leader yet, so the replay shows the previous election.";
+      this.showProblem(notice, readingTime(notice));
     }
     this.startReplay();
   }
@@ -211,29 +248,50 @@ class Playground {
   }
 
   toggleDetails() {
-    if (this.player.story) return this.startReplay();
+    const { story, recording, isFollowing } = this.player;
     this.hasNewRecords = true;
-    return this.showLive();
+    if (story) this.startReplay();
+    else if (recording && !isFollowing) this.reloadPaused();
+  }
+
+  /** Draws the paused moment again from the same records, which the present may have left behind long ago. */
+  reloadPaused() {
+    const { player } = this;
+    this.live.load(this.loadedRecords, this.showsDetails);
+    player.scale.cut();
+    player.drawing.refresh();
+    player.selected = undefined;
+    player.moveTo(player.cursor.time);
+    player.hold();
   }
 
   // The panels --------------------------------------------------------------------------------------------------------
 
   /** Updates everything outside the picture. */
   showPanels() {
-    const { player, player: { recording, cursor, isFollowing, story, selected } } = this;
+    const { recording, cursor, isFollowing, story, selected } = this.player;
     if (!recording) return;
     // Live, the panels do not wait for the cursor, so that a click shows its effect at once.
     const states = isFollowing ? recording.latestStates : recording.states(cursor.index);
     this.panel.showStates(states, isFollowing ? recording.end : cursor.time);
     this.panel.showFaults(this.settings.peers.map((id) => this.records.findLast(({ peer }) => peer === id) ?? {}));
     this.panel.experiments.show(this.records.findLast(({ experiments }) => experiments)?.experiments);
-    const slowFacts = isFollowing ? this.slowMotion.facts(cursor.time) : undefined;
-    this.showExplanation(this.currentExplanation(slowFacts));
-    const logs = recording.logsAt(isFollowing && !slowFacts ? Infinity : cursor.time);
+    const explanation = this.currentExplanation();
+    this.showExplanation(explanation);
+    showEarlier(story ? story.earlierExplanations : this.narration.before(explanation));
+    const logs = recording.logsAt(isFollowing ? this.narratedTime : cursor.time);
     this.panel.showLogs(logs, this.shownFacts?.kind === "writeReplaced" ? this.shownFacts : undefined);
     this.showHeadline(states);
     showDatagram(selected?.isDatagram ? selected.text : "");
+    this.showMode();
+  }
 
+  showMode() {
+    const { player, player: { cursor, isFollowing, story } } = this;
+    setWords(page.pause, isFollowing ? "Pause" : "Back to live");
+    page.pause.classList.toggle("primary", !isFollowing);
+    const isBehind = !isFollowing && !story && !this.connection.problem;
+    setWords(page.behind, isBehind ? behindWords(this.records.at(-1).at - cursor.time) : "");
     document.body.dataset.mode = story ? "replay" : isFollowing ? "live" : "paused";
     if (!story) return;
     setWords(page["replay-position"], `${story.position + 1} of ${story.steps.length}`);
@@ -266,16 +324,26 @@ class Playground {
     page.replay.classList.toggle("primary", facts?.kind === "tied");
   }
 
-  /** `slowFacts` are those of the slow motion, if that is running. */
-  currentExplanation(slowFacts) {
-    const { recording, selected, isFollowing } = this.player;
-    if (performance.now() < this.problem?.until) return this.problem;
-    if (selected?.isDatagram) return explainDatagram(recording, selected);
-    if (selected) return explain(selected.tie ? tieFacts(selected.tie) : eventFacts(recording, selected));
+  currentExplanation() {
+    const { recording, cursor, selected, isFollowing } = this.player;
+    if (this.currentProblem) return this.problem;
+    if (selected) return explainItem(recording, selected);
     if (this.connection.problem) return this.connection.problem;
-    if (isFollowing) return explain(slowFacts ?? presentFacts(recording));
-    return { text: "The picture is paused, but the cluster keeps running. Click an arrow to read its datagram." };
+    if (isFollowing || cursor.time >= this.narration.since) return this.narration.current;
+    return { text: "The cursor is at an earlier moment. Click an arrow to read its datagram." };
   }
+}
+
+/** `lag` is in microseconds. */
+function behindWords(lag) {
+  const seconds = Math.max(1, Math.round(lag / 1e6));
+  const duration = seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+  return `The peers keep running. This picture is ${duration} behind.`;
+}
+
+/** Shows some explanations below the current one, with the newest on top. */
+function showEarlier(explanations) {
+  [...page.earlier.children].forEach((line, age) => setWords(line, explanations.at(-1 - age)?.text ?? ""));
 }
 
 /** Shows a datagram's JSON exactly as it was sent, and stresses the call over the envelope before it. */

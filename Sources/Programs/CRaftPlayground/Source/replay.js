@@ -1,8 +1,7 @@
 /* The replay of an election, one message at a time. The player treats it like the story of a lesson. */
 
-/** How long an arrow takes to grow, and how long a step stays when the replay plays by itself, in milliseconds. */
+/** How long an arrow takes to grow, in milliseconds. */
 const STEP_ANIMATION = 450;
-const STEP_DURATION = 2500;
 
 /** How much of the time before the first step is shown, in microseconds. It has room for the last heartbeat. */
 const LEAD_IN = 1.1e6;
@@ -117,14 +116,22 @@ class Replay {
 
   lastEventOf(datagram) { return this.recording.indexAt(this.endOf(datagram)); }
 
+  get stepDuration() { return readingTime(explainItem(this.recording, this.steps[this.position]).text); }
+
+  /** The explanations of the steps just before the current one, oldest first. */
+  get earlierExplanations() {
+    return this.steps.slice(0, this.position).slice(-EARLIER_COUNT).map((step) => explainItem(this.recording, step));
+  }
+
   get isAtEnd() { return this.position === this.steps.length - 1; }
 
   /** Lets this many milliseconds pass. A replay that plays by itself then goes on to the next step. */
   advance(passed) {
     const wasMoving = this.elapsed < STEP_ANIMATION;
-    this.elapsed += passed;
+    // A notice hides the step's sentence, which still needs its time afterwards.
+    if (wasMoving || !this.player.playground.currentProblem) this.elapsed += passed;
     if (wasMoving) this.moveCursor();
-    if (!this.player.isPlaying || this.elapsed < STEP_DURATION) return;
+    if (!this.player.isPlaying || this.elapsed < this.stepDuration) return;
     if (this.isAtEnd) this.player.pause();
     else this.goTo(this.position + 1, !prefersReducedMotion());
   }

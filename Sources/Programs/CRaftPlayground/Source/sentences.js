@@ -3,6 +3,12 @@
 /** Returns the `text` and the `rule` for some facts, together with the `facts` themselves. */
 function explain(facts) { return { ...SENTENCES[facts.kind](facts), facts }; }
 
+/** Returns the explanation of something that the viewer can select: a datagram, an event, or the tie in a replay. */
+function explainItem(recording, item) {
+  if (item.isDatagram) return explainDatagram(recording, item);
+  return explain(item.tie ? tieFacts(item.tie) : eventFacts(recording, item));
+}
+
 /** Returns words such as "peer 1" or "peers 1, 2 and 3". */
 function peerNames(ids) {
   return ids.length > 1 ? `peers ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}` : `peer ${ids[0]}`;

@@ -3,14 +3,18 @@
    A write is committed within a few milliseconds. The cluster is not slowed down. Instead the cursor takes its time to
    cross the write's arrows, and the logs and the sentence wait with it. Afterwards the cursor catches up. */
 
-/** How long each step of a write is shown, in milliseconds. */
-const SLOW_STEP = 1400;
+/** How long each step of a write is shown, in milliseconds. The first two must be long enough to read a sentence of
+    some twenty words. The sentence of the last one stays when the slow motion is over. */
+const SLOW_STEPS = [4500, 4000, 1400];
 
 /** The most that one frame advances the slow motion, in milliseconds, so that a slow browser skips no step. */
-const LONGEST_FRAME = 150;
+const LONGEST_FRAME = 500;
 
 /** How old a write may be when its slow motion starts, in microseconds. */
 const LATEST_START = 3e6;
+
+/** For how long the page expects the entry of a write that has been sent, in microseconds. */
+const APPEND_TIME = 1e6;
 
 class SlowMotion {
   constructor(recording) {
@@ -24,16 +28,18 @@ class SlowMotion {
 
   /** Starts if the recording has a new write, unless that belongs to a split of the network. */
   update() {
-    const { recording, recording: { experiments } } = this;
+    const { experiments } = this.recording;
     const { write } = experiments;
     if (!write?.index || isPartOfSplit(experiments)) return;
     if (write.number !== this.lastNumber) {
       this.lastNumber = write.number;
       this.progress = 0;
-      this.write = recording.end - recording.lastChange((one) => one.write?.number) < LATEST_START ? write : undefined;
+      this.write = this.ageOfWrite < LATEST_START ? write : undefined;
     }
     this.write &&= write;
   }
+
+  get ageOfWrite() { return this.recording.end - this.recording.lastChange((one) => one.write?.number); }
 
   stop() { this.write = undefined; }
 
@@ -52,10 +58,19 @@ class SlowMotion {
 
   get currentStep() { return this.write && this.steps[Math.floor(this.progress)]; }
 
+  /** Returns whether the next step is about to begin, so that a sentence about `time` would only flash up. */
+  isBeforeStep(time) {
+    if (this.write) return time < this.currentStep?.at;
+    const { experiments, experiments: { write } } = this.recording;
+    return Boolean(write) && !write.index && !isPartOfSplit(experiments) && this.ageOfWrite < APPEND_TIME;
+  }
+
   /** Lets some milliseconds pass, and returns how far the cursor, which is at `time`, may now go on the axis. */
   advance(passed, scale, time) {
     // The cursor may still be crossing earlier arrows. A step begins only when the cursor has reached it.
-    if (time >= this.currentStep?.at) this.progress += Math.min(passed, LONGEST_FRAME) / SLOW_STEP;
+    if (time >= this.currentStep?.at) {
+      this.progress += Math.min(passed, LONGEST_FRAME) / SLOW_STEPS[Math.floor(this.progress)];
+    }
     const step = this.currentStep;
     if (!step) {
       this.stop();
