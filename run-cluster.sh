@@ -570,6 +570,8 @@ start() {
     trap - EXIT
     local raftctl
     raftctl=$(display_path "$bin/raftctl")
+    # The shell would take a path such as a=b/raftctl for an assignment.
+    if [[ $raftctl == [[:alpha:]_]*=* ]]; then raftctl=./$raftctl; fi
     if [[ ! . -ef $checkout || -n ${RAFT_CONFIG:-} ]]; then
         raftctl+=" --config $(display_path "$run_dir/running.json")"
     fi
