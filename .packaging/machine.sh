@@ -23,7 +23,7 @@ add_user() {
 name_next_step() {
     if compgen -G '/etc/raft/*.json' >/dev/null; then return; fi
     printf '%s\n' "Next, as root on one machine (see raftctl help init):" \
-        "  raftctl init NAME MACHINE MACHINE MACHINE --unit UNIT --floating-ip ADDRESS"
+        "  raftctl init NAME MACHINE MACHINE MACHINE --floating-ip ADDRESS --check-command COMMAND"
 }
 
 # Names the peers that a removal has disabled. An installation does not enable them, because they may have been replaced.

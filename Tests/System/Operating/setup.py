@@ -124,9 +124,9 @@ def init_and_update_warn_of_an_address_in_a_tunnel(setup):
 def a_check_that_times_out_is_answered_with_its_option(setup):
     host = setup.first
     init = "raftctl init slow db1 --floating-ip 10.0.1.98 --check-command 'test ! -e /srv/rush || sleep 60'"
+    check("untried, because this machine does not hold the floating address" in host.type(init), "init says why")
+    refuses(host, "raftctl update slow --check-command 'sleep 60'", "raise --check-timeout")
     host.type("touch /srv/rush")
-    refuses(host, init, "raise --check-timeout")
-    host.type(f"rm /srv/rush && {init} && touch /srv/rush")
     wait(lambda: "raise --check-timeout" in host.enter("raftctl", "check").stdout, "check names the option", 60)
     host.type("raftctl leave slow --undo && rm -r /var/lib/raft/slow* /srv/rush")
 

@@ -66,7 +66,14 @@ struct HealthCheckTrial {
     var decision: Decision {
         guard let check = service.check, !knownChecks.contains(check) else { return .notNew }
         guard !isWaived else { return .skip(reason: "of \(Flag.untriedCheck.name)") }
-        guard canCheckPassHere else { return .skip(reason: "its service does not run here") }
+        guard canCheckPassHere else {
+            // If only an address moves, the user's server may well be running.
+            let isOnlyAddress = service.units.isEmpty && service.command.isEmpty
+            return .skip(
+                reason: isOnlyAddress
+                    ? "this machine does not hold the floating address"
+                    : "its service does not run here")
+        }
         for address in service.addresses
         where address.isMentioned(in: check) && !presentAddresses.contains(address.host) {
             return .skip(reason: "this machine does not have \(address.host) yet")
