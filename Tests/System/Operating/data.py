@@ -168,6 +168,42 @@ def redis_leaves_a_machine_that_is_cut_off(site):
     return figures
 
 
+def a_hung_redis_is_replaced(site):
+    written, leader, begin = replicate(site), site.leader(), time.monotonic()
+    leader.type("systemctl kill --signal=STOP redis-server")
+    figures = keeps(site, written, begin)
+    # The hung Redis is still a primary, so its cleanup must not count as done.
+    site.prints(leader, "raftctl check --json", '"cleanupFailed"')
+    leader.type("systemctl kill --signal=CONT redis-server")
+    replicate(site)
+    return figures
+
+
+def a_full_redis_serves_and_keeps_counting(site):
+    """A full Redis still deletes keys, so a copy can become stale, and only a growing counter shows that."""
+    replicate(site)
+    for host in site.hosts:
+        host.type("redis-cli -e config set maxmemory 1")
+    wait(lambda: "".join(ask_redis("SET more data")).startswith("-OOM"), "Redis refuses new data")
+    fall_behind(site, 3)
+    wait(lambda: ask_redis("GET earlier") == ["$4", "data"], "Redis answers a read")
+    check(ask_redis("DEL earlier", timeout=30) == [":1"], "Redis deletes a key")
+    goal = counter(site.leader())
+    wait(lambda: all(counter(host) > goal for host in site.hosts), "the counter reaches the replicas")
+    for host in site.hosts:
+        host.type("redis-cli -e config set maxmemory 0")
+
+
+def a_deleted_counter_does_not_start_over(site):
+    """An eviction or FLUSHALL deletes the counter too. If it began at 1 again, every stale copy would pass."""
+    replicate(site)
+    leader = site.leader()
+    before = counter(leader)
+    leader.type("redis-cli -e del raft:counter")
+    after = wait(lambda: counter(leader), "the counter is back")
+    check(after > before, f"the counter went from {before} to {after}")
+
+
 def redis_survives_a_power_cut_of_all(site):
     written, begin = replicate(site), time.monotonic()
     site.cut_power(*site.hosts)
@@ -229,11 +265,12 @@ def a_person_overrides_the_refusal(site):
     highest = max(int(re.search(r"its counter is (\d+)", site.type(host, OVERRIDE, "journalctl"))[1])
                   for host in (worse, better))
     [command] = site.manual.commands(OVERRIDE, "raftctl put")
-    worse.type(re.sub(r"\d+$", f"{highest} --timeout 30s", command))
+    worse.type(re.sub(r"\d+", f"{highest} --timeout 30s", command))
     return keeps(site, written, begin)
 
 
-STEPS = [set_up_redis, redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off,
+STEPS = [set_up_redis, a_full_redis_serves_and_keeps_counting, a_deleted_counter_does_not_start_over,
+         redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
          redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]
 
 if __name__ == "__main__":

@@ -4,12 +4,14 @@
 usage: leases.py BIN DEB...    (a directory with raftd, raftctl and raftsim, or a Debian package of them; and the
                                 packages that .ci/tools.sh downloads for the tool dnsmasq-debs)
 
-The machines use the dnsmasq-base of this one, and the DHCP client is its busybox. Skipped, with a message, if such
-machines cannot be made.
+The machines use the dnsmasq-base, jq and busybox of this one. Skipped, with a message, if such machines cannot be
+made.
 """
 
 import itertools
+import json
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -22,7 +24,7 @@ from systemd import check, wait
 LEASES = "Keep a little data in the store"
 
 DHCP_RANGE = "dhcp-range=10.0.1.100,10.0.1.199,1h\nno-resolv\n"
-EXPIRED_LEASE = "leases/10.0.1.150"
+EXPIRED_LEASE = "leases/10.0.1.50"
 
 
 class DnsmasqSite(Site):
@@ -44,17 +46,33 @@ def request_lease(site, name, *options):
          "-x", f"hostname:{name}", *options], capture_output=True, text=True, check=False).stderr
     found = re.search(r"lease of (\S+) obtained", said)
     check(found, f"{name} gets no lease: {said}")
-    site.prints(site.leader(), f"raftctl get leases/{found[1]}", f" {found[1]} {name} ")
+    site.prints(site.leader(), f"raftctl --cluster dhcp get leases/{found[1]}", f" {found[1]} {name} ")
     site.leases[name] = found[1]
     return found[1]
+
+
+def look_up(name):
+    return subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, ADDRESS],
+                          capture_output=True, text=True, check=False).stdout
+
+
+def renew(address, name):
+    """Sends the DHCPREQUEST with which a client renews its lease (RFC 2131, section 4.3.2)."""
+    request = bytearray(236)
+    request[0:3] = [1, 1, 6]  # A request from an Ethernet address of six bytes.
+    request[12:16] = socket.inet_aton(address)
+    request[28:34] = bytes.fromhex("020000000299")
+    magic_cookie = [99, 130, 83, 99]
+    message_type = [53, 1, 3]
+    host_name = [12, len(name), *name.encode()]
+    with socket.socket(type=socket.SOCK_DGRAM) as client:
+        client.sendto(request + bytes([*magic_cookie, *message_type, *host_name, 255]), (ADDRESS, 67))
 
 
 def knows_all_leases(site):
     """Waits until the name of each client resolves, which dnsmasq can do only from the client's lease."""
     def resolves(name, address):
-        said = subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, ADDRESS],
-                              capture_output=True, text=True, check=False).stdout
-        return f"Address: {address}\n" in said
+        return f"Address: {address}\n" in look_up(name)
     wait(lambda: all(itertools.starmap(resolves, site.leases.items())), f"dnsmasq knows {site.leases}", 60)
 
 
@@ -68,15 +86,37 @@ def set_up_dnsmasq(site):
     knows_all_leases(site)
 
 
+def the_leaders_name_does_not_resolve_to_loopback(site):
+    said = wait(lambda: look_up(site.leader().name), "dnsmasq answers")
+    check("127.0.1.1" not in said, said)
+
+
+def a_lease_from_before_the_setup_is_learned(site):
+    address = next(address for address in ("10.0.1.160", "10.0.1.161") if address not in site.leases.values())
+
+    def is_stored():
+        renew(address, "printer")
+        return f" {address} printer " in site.leader().enter("raftctl", "get", f"leases/{address}").stdout
+    wait(is_stored, "the renewed lease is in the store", 30)
+    site.leases["printer"] = address
+
+
+def leases_are_stored_beside_a_second_cluster(site):
+    """The second cluster stays, so that the later steps also load the leases beside it."""
+    site.set_up("raftctl init jobs db1 db2 db3 --port 7002")
+    request_lease(site, "tablet")
+
+
 def leases_survive_a_failover(site):
     leader, taken = site.leader(), site.leases["laptop"]
-    leader.type(f"raftctl --timeout 30s put {EXPIRED_LEASE} '1000 02:00:00:00:01:50 10.0.1.150 * *'")
+    leader.type(f"raftctl --cluster dhcp --timeout 30s put {EXPIRED_LEASE} '1000 02:00:00:00:01:50 10.0.1.50 * *'")
     begin = time.monotonic()
     site.cut_power(leader)
     knows_all_leases(site)
     gap = time.monotonic() - begin
     check(request_lease(site, "phone", "-r", taken) != taken, "a second client gets another address")
-    wait(lambda: site.leader().enter("raftctl", "get", EXPIRED_LEASE).returncode == 1, "an expired lease is deleted")
+    wait(lambda: site.leader().enter("raftctl", "--cluster", "dhcp", "get", EXPIRED_LEASE).returncode == 1,
+         "an expired lease is deleted")
     site.power_on(leader)
     return f"no service for {gap:.1f} s"
 
@@ -89,7 +129,23 @@ def leases_survive_a_power_cut_of_all(site):
     return f"service {time.monotonic() - begin:.1f} s after the power is back"
 
 
-STEPS = [set_up_dnsmasq, leases_survive_a_failover, leases_survive_a_power_cut_of_all]
+def a_hung_dnsmasq_is_replaced_with_150_more_leases(site):
+    """recipe_scripts.py checks that the leases are loaded with one request, which keeps such a move quick."""
+    leader = site.leader()
+    leases = [{"key": f"leases/10.0.2.{desk}", "value": f"0 02:00:00:00:03:{desk:02x} 10.0.2.{desk} desk{desk} *"}
+              for desk in range(1, 151)]
+    leader.write("/root/office.jsonl", "\n".join(map(json.dumps, leases)))
+    leader.type("raftctl --cluster dhcp --timeout 30s import office.jsonl")
+    site.leases |= {f"desk{desk}": f"10.0.2.{desk}" for desk in (1, 99, 150)}
+    begin = time.monotonic()
+    leader.type("systemctl kill --signal=STOP dnsmasq")
+    knows_all_leases(site)
+    return f"no service for {time.monotonic() - begin:.1f} s"
+
+
+STEPS = [set_up_dnsmasq, the_leaders_name_does_not_resolve_to_loopback, a_lease_from_before_the_setup_is_learned,
+         leases_are_stored_beside_a_second_cluster, leases_survive_a_failover, leases_survive_a_power_cut_of_all,
+         a_hung_dnsmasq_is_replaced_with_150_more_leases]
 
 if __name__ == "__main__":
     sys.exit(run_steps(DnsmasqSite, STEPS))

@@ -37,7 +37,10 @@ class Site(Start):
 
     def create_cluster(self, section):
         """Types the section's `init` on db1, and the commands that it prints."""
-        said = self.hosts[0].type("\n".join(self.manual.commands(section)))
+        self.set_up("\n".join(self.manual.commands(section)))
+
+    def set_up(self, init):
+        said = self.hosts[0].type(init)
         lines = re.findall(r"^  (\S.*)$", said.partition("Next, ")[2], re.MULTILINE)
         check(lines, f"init prints no commands: {said}")
         for line in lines:
