@@ -44,6 +44,8 @@ static const char script[] = {
     ,
 #embed "Source/connection.js"
     ,
+#embed "Source/cursor.js"
+    ,
 #embed "Source/playground.js"
     , 0};
 
