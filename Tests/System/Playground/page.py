@@ -132,6 +132,18 @@ def it_is_explained_even_if_the_first_election_was_not_seen(viewer, old_term):
     check(kind == "elected", f"the page explains {kind}")
 
 
+def a_replay_has_the_lost_request_even_if_the_votes_are_slow(viewer, dead, term):
+    """Delays the records from the first vote on by a second, as a slow disk would."""
+    receivers = viewer.browser.run(f"""(() => {{
+        const {{ electionRecords, settings }} = player.playground;
+        const vote = player.story.steps.find((step) => step.kind === "voteReply" && termOf(step) === {term});
+        const recording = new ObservedRecording(settings, {{ isReplay: true }});
+        recording.load(electionRecords.map((one) => (one.at < vote.at ? one : {{ ...one, at: one.at + 1e6 }})), false);
+        return electionSteps(recording).filter(({{ kind }}) => kind === "vote").map(({{ says }}) => says.to);
+    }})()""")
+    check(dead in receivers, f"the winner asks only {receivers}")
+
+
 def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     old, old_term = replace_the_leader(viewer, viewer.click, "Power off", "powered off")
     viewer.reads("#passage", "election timer ran out|Nobody has won")
@@ -145,6 +157,7 @@ def a_power_cut_leads_to_an_election_by_timeout_which_can_be_replayed(viewer):
     viewer.reads("[role=status]", "^Replay: ")
     without_a_leader_the_shortest_timer_is_marked(viewer)
     a_replay_leaves_time_to_read_a_step(viewer)
+    a_replay_has_the_lost_request_even_if_the_votes_are_slow(viewer, old, term)
     steps = viewer.replay_steps()
     check(f"Peer {old}, the leader, has lost its power" in steps[0][0], steps[0])
     calls = [(call["rpc"], call["from"], call["to"], call.get("args") or call["reply"]) for _, call in steps if call]

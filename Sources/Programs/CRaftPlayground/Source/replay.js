@@ -38,6 +38,8 @@ function electionDatagrams(recording, win, candidacies, since) {
   const terms = new Set([win, ...candidacies].map(({ after }) => after.term));
   const refusals = recording.datagrams.filter(({ at, oldLog }) => oldLog && at > since && at < win.at)
     .filter((one, _, all) => one === all.find(({ from, to }) => from === one.from && to === one.to));
+  const firstRequest = recording.datagrams.find((one) => (
+    one.kind === "vote" && one.from === win.peer && termOf(one) === win.after.term));
   const isPartOfElection = (datagram) => {
     const { at, kind, says, loss } = datagram;
     const term = termOf(datagram);
@@ -50,7 +52,9 @@ function electionDatagrams(recording, win, candidacies, since) {
       return isRefusal || (!loss && at > (candidacies[0] ?? win).at - BROADCAST_TIME);
     }
     // The lost requests of earlier attempts would only make the replay long.
-    return terms.has(term) && (!loss || datagram.wasHeld || (term === win.after.term && at > win.at - BROADCAST_TIME));
+    const isWinningAttempt = term === win.after.term
+      && (at > win.at - BROADCAST_TIME || says.seq === firstRequest?.says.seq);
+    return terms.has(term) && (!loss || datagram.wasHeld || isWinningAttempt);
   };
   return recording.datagrams.filter(isPartOfElection);
 }
