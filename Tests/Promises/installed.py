@@ -131,11 +131,15 @@ def its_remembered_addresses_replace_the_name_server(site):
     saved = [file for file in site.sample()["join"] if file["path"] == f"{DATA}/addresses"]
     if not saved:
         return
-    second = site.hosts[1]
-    second.type("systemctl stop raftd@web && sed -i /db1/d /etc/hosts")
+    first, second, _ = site.hosts
+    # If db1 knew where db2 is, db2 would learn the address from its datagrams.
+    for host, other in ((second, first), (first, second)):
+        host.type(f"systemctl stop raftd@web && rm {DATA}/addresses && sed -i /{other.name}/d /etc/hosts")
     restore(second, saved[0])
+    first.type("systemctl start raftd@web")
     second.type("systemctl start raftd@web && raftctl --timeout 30s put b 2")
-    second.configure_names()
+    for host in (first, second):
+        host.configure_names()
 
 
 def its_invitation_is_accepted(site):
