@@ -1,0 +1,1 @@
+../../Peer/RaftServerTests/Rig+RunSummary.swift
