@@ -84,7 +84,7 @@ import Testing
         _ = rig.sendControlRequest()
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
         rig.leadOn(for: .seconds(15))
-        #expect(rig.server.peer.workState == .running)
+        #expect(rig.server.peer.work.state == .running)
         #expect(rig.server.serviceLeaseEnd > rig.now)
         #expect(rig.sendControlRequest(.pause(true))?.reason == "it is stopping or handing over")
     }

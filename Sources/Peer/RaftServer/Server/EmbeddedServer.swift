@@ -104,10 +104,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         -> LeaderWorkOrder?
     {
         let now = step.now
-        if let term = work.interruptedTerm(at: now) { peer.interruptedTerm = term }
+        if let term = work.interruptedTerm(at: now) { peer.report(.interrupted(in: term)) }
         for input in inputs {
             handleInput(input, &step)
-            peer.workState = work.state
+            peer.report(.state(work.state))
             step.inputIndex += 1
         }
         reportWorkStatusToRaftServer(at: now)
@@ -116,7 +116,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
         let order = work.decideNextOrder(
             peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
-        if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
+        if case .start(let term, _) = order { peer.report(.started(in: term, at: now)) }
         attempts?.updateReportedState(work, peer.node, at: now)
         attempts?.failures.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
         reportWorkStatusToRaftServer(at: now)
@@ -136,12 +136,14 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     }
 
     private mutating func reportWorkStatusToRaftServer(at now: Instant) {
-        peer.workState = work.state
+        peer.report(.state(work.state))
         let serviceHealth = serviceHealth
-        peer.fitness = serviceHealth.fitness()
-        guard let attempts else { return }
-        peer.fitness.mustNotPreempt = now < attempts.failures.unpreferredUntil
-        peer.recordRuns(of: serviceHealth)
+        var fitness = serviceHealth.fitness()
+        if let attempts {
+            fitness.mustNotPreempt = now < attempts.failures.unpreferredUntil
+            peer.report(.runs(serviceHealth))
+        }
+        peer.report(.fitness(fitness))
     }
 
     /// The health of the leader's work, which takes the place of a service in a `RaftPeer`.

@@ -1,22 +1,6 @@
 package import Raft
 internal import RaftWire
 
-/// The state of the leader's work, which is whatever runs under the peer's lease, such as the
-/// user's service.
-package enum WorkState: Hashable, Sendable {
-    /// No work is running.
-    case ended
-    /// The work is running or still stopping.
-    ///
-    /// A hand-over waits until it has ended.
-    case running
-    /// The work cannot be stopped.
-    ///
-    /// A hand-over does not wait for it, and the next leader waits for the lease to expire, as if
-    /// this peer had died.
-    case stuck
-}
-
 /// Whether a peer intends to keep running, to hand over its leadership, or to stop.
 ///
 /// A hand-over waits for the leader's work to end, because that work must never run on two peers at
@@ -25,7 +9,7 @@ package enum WorkState: Hashable, Sendable {
 ///
 /// 1. The lifecycle becomes `.transferring(to: 2)`. That makes `wantsWork` false, so the caller
 ///    starts to stop the service.
-/// 2. For 2 s, `workState` stays `.running`. Peer 1 keeps leading and renewing its lease, and the
+/// 2. For 2 s, `work.state` stays `.running`. Peer 1 keeps leading and renewing its lease, and the
 ///    Raft node knows nothing of the hand-over.
 /// 3. The service exits. `advanceLifecycle(_:)` now tells the node to transfer the leadership, and
 ///    peer 2 wins term 8 and starts its service.
@@ -118,34 +102,17 @@ extension RaftServer {
 
     /// Plans a hand-over because the leader's work has failed.
     ///
-    /// The caller must also record the failure in ``fitness``.
+    /// The caller must also report a fitness that includes the failure.
     package mutating func planResignation() { lifecycle = .resigning }
-
-    /// Keeps a hand-over, a release and the last will from ending the lease before `end`.
-    package mutating func keepLeaseInUse(until end: Instant) {
-        reportedLeaseEnd = max(reportedLeaseEnd, end)
-    }
-
-    /// The state of the leader's work, as far as it matters for the release of the lease.
-    var workStatus: LeaderWorkStatus {
-        switch workState {
-        case .running: .running
-        case .stuck: .abandoned
-        case .ended: hasFailedCleanup ? .abandoned : .ended
-        }
-    }
-
-    /// The term whose work was interrupted, once that work is no longer running.
-    var endedInterruption: Term? { workState == .running ? nil : interruptedTerm }
 
     /// Lets the leader give way after its work has ended for lack of a lease.
     ///
     /// The decision cannot wait for the node's next timer, because a late reply may have renewed
     /// the lease, and the work would then restart at once.
     mutating func giveWayIfWorkWasInterrupted(_ step: inout ServerStep) {
-        guard let term = endedInterruption else { return }
+        guard let term = work.endedInterruption else { return }
         if node.isLeader { stepNode(afterInterruptionIn: term, &step) }
-        interruptedTerm = nil
+        work.finishInterruption()
         lastTermWithBadLinks = max(lastTermWithBadLinks, term)
     }
 
@@ -182,7 +149,7 @@ extension RaftServer {
 
     /// Carries a planned hand-over or shutdown forward, unless the leader's work is still running.
     mutating func advanceLifecycle(_ step: inout ServerStep) {
-        guard workState != .running else { return }
+        guard work.state != .running else { return }
         switch lifecycle {
         case .running: break
         case .transferring(let target):

@@ -5,13 +5,8 @@ internal import RaftWire
 // extension also tracks whether the state machine has caught up, which a standby (a service that is
 // started before its peer leads) needs to know before it reads this peer's data.
 extension RaftServer {
-    /// How well the leader's work would run on this peer.
-    ///
-    /// The caller must keep this value up to date.
-    package var fitness: Fitness {
-        get { node.host.fitness }
-        set { node.report(.fitness(newValue)) }
-    }
+    /// How well the leader's work would run on this peer, as the caller has last reported.
+    var fitness: Fitness { node.host.fitness }
 
     /// Whether this peer is a witness, which votes but is not meant to lead.
     ///
@@ -80,7 +75,7 @@ extension RaftServer {
         switch fitness.reason {
         case .check: return afterFailure(.failingCheck, "the check fails")
         case .stuck: return afterFailure(.failedRun, "the last run does not end")
-        case .start where workState == .ended && fitness.failure?.term == node.durable.term:
+        case .start where work.state == .ended && fitness.failure?.term == node.durable.term:
             let turn = WorkFailureTracker.backoffRange.upperBound
             return afterFailure(.failedStart(turn: turn), "the service cannot start")
         case .noService:
@@ -88,7 +83,7 @@ extension RaftServer {
                 .map { ($0, .handingOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
             // Testing the readiness here saves a healthy leader from ranking its followers.
-            guard workState == .ended, fitness.readiness == .warming else { return nil }
+            guard work.state == .ended, fitness.readiness == .warming else { return nil }
             let awaited = isStateMachineDetached ? "state machine" : "standby"
             return successor(for: .warmingUp(acceptsCold: isStateMachineDetached))
                 .map { ($0, .handingOverBecauseNotReady(to: $0, waitingFor: awaited)) }

@@ -1,5 +1,5 @@
 public import Raft
-package import RaftWire
+internal import RaftWire
 
 /// One peer of a cluster: a `RaftNode` together with everything that surrounds the Raft algorithm.
 ///
@@ -10,7 +10,7 @@ package import RaftWire
 /// Its caller is a ``Server``, which adds the leader's work and is driven by an ``EventLoop``. For
 /// each step, the caller invokes ``beginStep(at:using:)``, then ``handle(_:_:)`` for each input,
 /// then ``planStep(_:)``, and finally ``finishStep(_:using:)``. The results accumulate in a
-/// ``ServerStep``.
+/// ``ServerStep``. In between, the caller describes the work with ``report(_:)``.
 ///
 /// Suppose that peer 1 asks this peer for its vote in term 5:
 ///
@@ -94,23 +94,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// such a client.
     package internal(set) var reportedLeaseEnd = Instant.zero
 
-    /// The state of the leader's work.
-    ///
-    /// The caller must keep this value up to date, because a hand-over waits for the work to end.
-    package var workState = WorkState.ended
-
-    /// What `raftctl pause` means for the work, which the caller must keep up to date too.
-    package var workPause = WorkPause.notPaused
-
-    /// Whether the work may have left something running, because its clean-up has failed.
-    ///
-    /// A clean-up that the end of the lease has cut off does not count.
-    package var hasFailedCleanup = false
-
-    /// The term in which the work has been told to stop, because the lease was not renewed in time.
-    ///
-    /// The caller sets this value, and the server clears it when the work has ended.
-    package var interruptedTerm: Term?
+    /// What the caller has reported about the leader's work.
+    package internal(set) var work = ReportedWork()
 
     /// The latest term in which this peer's links have cost its work the lease, or were likely to.
     package internal(set) var lastTermWithBadLinks = Term.zero
@@ -234,7 +219,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             if node.isLeader {
                 step.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: step.now))
             }
-            if let term = endedInterruption {
+            if let term = work.endedInterruption {
                 // This runs the timers too, but lets the leader give way before it sends
                 // heartbeats.
                 stepNode(afterInterruptionIn: term, &step)
@@ -397,9 +382,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// Tells the node the facts that it reads only during its steps.
     private mutating func reportWorkAndDiskToNode(at now: Instant) {
-        if settings.reportsWork { node.report(.work(workStatus)) }
-        node.report(.leaseUsage(workState == .stuck ? .unbounded : .until(reportedLeaseEnd)))
-        node.report(.pause(workPause))
+        if settings.reportsWork { node.report(.work(work.status)) }
+        node.report(.leaseUsage(work.state == .stuck ? .unbounded : .until(reportedLeaseEnd)))
+        node.report(.pause(work.pause))
         node.report(.preemption(isOn: settings.isPreempting))
         let writeDuration = now - (diskHealth.writeStartTime ?? now)
         node.report(.flush(isSlow: writeDuration > node.timing.heartbeatInterval))
@@ -451,20 +436,6 @@ extension RaftServer {
         step.leaderChanges.append(
             LeaderChangeEvent(
                 term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
-    }
-
-    /// Records in the history of leader changes that the leader's work has started in the given
-    /// term.
-    package mutating func recordWorkStarted(in term: Term, at now: Instant) {
-        leaderHistory.recordWorkStart(of: node.id, in: term, at: now)
-    }
-
-    package mutating func recordWorkEnded(
-        _ cause: ServiceDowntime.Cause, in term: Term, at end: Instant,
-        firstFailedCheck: Instant? = nil
-    ) {
-        leaderHistory.recordServiceDowntime(
-            cause, of: node.id, in: term, at: end, firstFailedCheck: firstFailedCheck)
     }
 }
 

@@ -181,7 +181,7 @@ extension SimulationChecker {
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
             violations += commands.checkServiceStoppedBeforeHandOver(index)
-            if peers[index].isCleaningUp, peers[index].server.peer.workState != .stuck,
+            if peers[index].isCleaningUp, peers[index].server.peer.work.state != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardProcess?.logic.isRetryingCleanup != true
             {

@@ -67,7 +67,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
-        peer.fitness = fitness(at: now)
+        peer.report(.fitness(fitness(at: now)))
         notifier = hasHook ? LeaderChangeNotifier() : nil
     }
 
@@ -103,7 +103,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     private mutating func handleInputsAndManageService(
         _ inputs: [ServiceInput], _ step: inout ServiceStep
     ) {
-        if let term = command?.interruptedTerm(at: step.now) { peer.interruptedTerm = term }
+        if let term = command?.interruptedTerm(at: step.now) { peer.report(.interrupted(in: term)) }
         for input in inputs {
             handleInput(input, &step)
             syncPeerAndService(&step)
@@ -117,7 +117,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.restoreFailureAfterExit(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
         syncPeerAndService(&step)
-        if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
+        if command?.socketProblem != nil, peer.wantsWork, peer.work.state != .stuck, !peer.isPaused,
             peer.canHandOver(at: step.now)
         {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
@@ -215,12 +215,12 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
         command?.setPaused(peer.isPaused, &step)
         command?.advanceStartDoubts()
-        peer.workState = command?.work ?? .ended
-        peer.keepLeaseInUse(until: command?.leaseInUseUntil ?? .zero)
-        peer.hasFailedCleanup = command?.failedCleanup?.wasOnlyCutOff == false
-        peer.workPause = command?.workPause ?? .notPaused
-        peer.fitness = fitness(at: step.now)
-        if let health = command?.healthTracker.health { peer.recordRuns(of: health) }
+        peer.report(.state(command?.work ?? .ended))
+        peer.report(.leaseInUse(until: command?.leaseInUseUntil ?? .zero))
+        peer.report(.cleanup(hasFailed: command?.failedCleanup?.wasOnlyCutOff == false))
+        peer.report(.pause(command?.workPause ?? .notPaused))
+        peer.report(.fitness(fitness(at: step.now)))
+        if let health = command?.healthTracker.health { peer.report(.runs(health)) }
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {
             step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
@@ -254,7 +254,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         case .exit(let status):
             beginShutdown(status: status, &step)
             // The probes tell the followers of the failure, which this process is about to forget.
-            if let health = command?.healthTracker.health { peer.recordRuns(of: health) }
+            if let health = command?.healthTracker.health { peer.report(.runs(health)) }
             peer.probeOtherMembers(&step.peer)
         }
     }
@@ -266,7 +266,7 @@ extension ServiceServer {
     /// describes one.
     private mutating func recordInHistory(_ report: GuardReport, at now: Instant) {
         if case .started(let term, _) = report, term != .zero {
-            peer.recordWorkStarted(in: term, at: now)
+            peer.report(.started(in: term, at: now))
         }
         if case .cannotStart(command?.run?.term, _, _) = report {
             recordServiceEndInHistory(.failed, at: now)
@@ -287,9 +287,8 @@ extension ServiceServer {
     private mutating func recordServiceEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant)
     {
         guard let run = command?.run else { return }
-        peer.recordWorkEnded(
-            cause, in: run.term, at: min(now, run.leaseUntil),
-            firstFailedCheck: run.firstFailedCheck)
+        let end = min(now, run.leaseUntil)
+        peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: run.firstFailedCheck))
     }
 }
 

@@ -10,9 +10,7 @@ package import RaftWire
 // value with its followers in a last probe, and gets it back in the replies to its first one.
 extension RaftServer {
     /// Adds this peer's failed or proven runs to those of the earlier leaders.
-    ///
-    /// Call this method in every step if the peer has a service.
-    package mutating func recordRuns(of health: ServiceHealth) {
+    mutating func recordRuns(of health: ServiceHealth) {
         var runs = node.host.recentRuns ?? RecentRuns()
         while recordedFailedRuns < health.failedRuns {
             runs.recordFailure(on: node.id)
