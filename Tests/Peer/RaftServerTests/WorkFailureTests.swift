@@ -21,16 +21,17 @@ import Testing
 
     @Test("from the second term with bad links on, each one doubles the delay of the failback")
     func badLinks() {
-        var failures = WorkFailureTracker()
+        var history = RunHistory(hasCheck: false)
         func delay(after term: UInt64) -> Duration {
             let now = Instant.zero + .seconds(100 * term)
-            for _ in 1...2 { failures.recordBadLinks(in: Term(term), at: now) }
-            return max(.zero, failures.unpreferredUntil - now)
+            for _ in 1...2 { history.recordBadLinks(in: Term(term), at: now) }
+            return max(.zero, history.unpreferredUntil - now)
         }
         #expect([1, 2, 3].map(delay) == [.zero, .seconds(10), .seconds(20)])
-        failures.resetIfHealthy(afterRunOf: .seconds(60))
+        let run = RunHistory.Run(in: Term(3), since: .zero + .seconds(300))
+        history.recordEnd(of: run, as: .stopped, handsOver: true, at: run.start + .seconds(60))
         #expect([4, 5].map(delay) == [.zero, .seconds(10)])
-        #expect(failures.backoffEnd == .zero)
+        #expect(history.backoffEnd == .zero)
     }
 
     @Test(

@@ -112,13 +112,13 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         }
         reportWorkStatusToRaftServer(at: now)
         peer.planStep(&step)
-        let backoffEnd = attempts?.failures.backoffEnd ?? now
+        let backoffEnd = attempts?.history.backoffEnd ?? now
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
         let order = work.decideNextOrder(
             peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
         if case .start(let term, _) = order { peer.report(.started(in: term, at: now)) }
         attempts?.updateReportedState(work, peer.node, at: now)
-        attempts?.failures.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
+        attempts?.history.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }
@@ -140,7 +140,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let serviceHealth = serviceHealth
         var fitness = serviceHealth.fitness()
         if let attempts {
-            fitness.mustNotPreempt = now < attempts.failures.unpreferredUntil
+            fitness.mustNotPreempt = now < attempts.history.unpreferredUntil
             peer.report(.runs(serviceHealth))
         }
         peer.report(.fitness(fitness))
@@ -148,7 +148,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     /// The health of the leader's work, which takes the place of a service in a `RaftPeer`.
     private var serviceHealth: ServiceHealth {
-        var health = attempts?.healthTracker.health ?? ServiceHealth()
+        var health = attempts?.history.health ?? ServiceHealth()
         if isWarming { health.readiness = .warming }
         if work.state == .stuck { health.blocker = .stuck }
         return health

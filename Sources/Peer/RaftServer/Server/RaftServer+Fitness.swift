@@ -76,7 +76,7 @@ extension RaftServer {
         case .check: return afterFailure(.failingCheck, "the check fails")
         case .stuck: return afterFailure(.failedRun, "the last run does not end")
         case .start where work.state == .ended && fitness.failure?.term == node.durable.term:
-            let turn = WorkFailureTracker.backoffRange.upperBound
+            let turn = RunHistory.backoffRange.upperBound
             return afterFailure(.failedStart(turn: turn), "the service cannot start")
         case .noService:
             return successor(for: .noService(peersWithService: peersWithCommand))

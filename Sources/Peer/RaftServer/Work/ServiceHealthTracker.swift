@@ -1,5 +1,5 @@
-package import Raft
-package import RaftWire
+internal import Raft
+internal import RaftWire
 
 /// Decides from the runs on this peer whether the service is proven here, or has failed.
 ///
@@ -9,11 +9,11 @@ package import RaftWire
 /// Suppose that the service crashes after 3 s on peer 2. Peer 2 gets a second turn, and hands over
 /// after 1 s. That run has not failed, but it says nothing about the service either, so peer 2 keeps
 /// reporting the crash.
-package struct ServiceHealthTracker: Hashable, Sendable {
+struct ServiceHealthTracker: Hashable, Sendable {
     /// Something that has happened to a run under the lease.
     ///
     /// A waiting standby causes no events.
-    package enum Event: Hashable, Sendable {
+    enum Event: Hashable, Sendable {
         /// The service is running.
         ///
         /// Send this event in every step.
@@ -51,10 +51,9 @@ package struct ServiceHealthTracker: Hashable, Sendable {
     private var trialStart: Instant?
     private var isRunning = false
 
-    package init(hasCheck: Bool) { self.hasCheck = hasCheck }
+    init(hasCheck: Bool) { self.hasCheck = hasCheck }
 
-    /// The evidence from the runs, to which the caller adds what it knows about the machine.
-    package var health: ServiceHealth {
+    var health: ServiceHealth {
         var health = ServiceHealth()
         health.isProven = isProven
         health.failure = startFailure ?? runFailure
@@ -62,7 +61,7 @@ package struct ServiceHealthTracker: Hashable, Sendable {
         return health
     }
 
-    package mutating func handle(_ event: Event, at now: Instant) {
+    mutating func handle(_ event: Event, at now: Instant) {
         switch event {
         case .running(let isHealthy):
             if !isRunning { trialStart = now }

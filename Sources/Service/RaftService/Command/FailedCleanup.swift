@@ -22,7 +22,7 @@ struct FailedCleanup: Hashable, Sendable {
     var wasOnlyCutOff = false
 
     private var retryState: RetryState
-    private var backoff = WorkFailureTracker.backoffRange.lowerBound
+    private var backoff = RunHistory.backoffRange.lowerBound
 
     /// The last event that forced an immediate attempt at the clean-up, or `nil` if there has been
     /// none.
@@ -94,7 +94,7 @@ struct FailedCleanup: Hashable, Sendable {
     /// backoff.
     mutating func endAttempt(at now: Instant) {
         guard isUnderWay else { return }
-        backoff = min(backoff * 2, WorkFailureTracker.backoffRange.upperBound)
+        backoff = min(backoff * 2, RunHistory.backoffRange.upperBound)
         retryState = .due(now + backoff)
     }
 

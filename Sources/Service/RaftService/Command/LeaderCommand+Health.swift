@@ -16,7 +16,7 @@ extension LeaderCommand {
 
     /// Returns everything that this peer knows about whether the service works on its machine.
     func health<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> ServiceHealth {
-        var health = healthTracker.health
+        var health = history.health
         health.blocker = blocker
         health.readiness = readiness(on: peer, at: now)
         health.hasLeftovers = failedCleanup != nil || unkillableProcess != nil
@@ -28,12 +28,12 @@ extension LeaderCommand {
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
         let lastPassingTerm = machineHealthCheck?.lastPassingTerm ?? .zero
         var fitness = health(on: peer, at: now).fitness(lastPassingTerm: lastPassingTerm)
-        if now < exitTracker.failures.unpreferredUntil { fitness.mustNotPreempt = true }
+        if now < history.unpreferredUntil { fitness.mustNotPreempt = true }
         return fitness
     }
 
     /// Whether the service has failed on this peer, and has not been proven here since.
-    var hasFailure: Bool { healthTracker.health.failure != nil }
+    var hasFailure: Bool { history.health.failure != nil }
 
     /// What keeps this peer from running the service, or `nil` if nothing is known to.
     private var blocker: ServiceHealth.Blocker? {
@@ -65,37 +65,19 @@ extension LeaderCommand {
         return node.hasPoorLinks ? .poorLinks : nil
     }
 
-    /// Tells the `healthTracker` how the current run is doing.
+    /// Tells the `history` how the current run is doing.
     mutating func advanceTrial(at now: Instant) {
         guard let run, run.isLeaseConfirmed, now < run.leaseUntil else { return }
         switch run.state {
         case .running, .failingCheck:
-            let uptime = exitTracker.uptime(of: run, at: now)
-            let streak = exitTracker.failures.consecutiveFailures(currentRun: uptime, at: now)
             let isChecked = settings.plan.check == nil || run.hasCurrentCheckPass
             let hasProblem = run.problem != nil || blocker == .check
-            healthTracker.handle(
-                .running(isHealthy: isChecked && !hasProblem && streak == nil), at: now)
-        // During a pause, it is the operator who has stopped the unit.
-        case .starting: healthTracker.handle(isPaused ? .stopped : .activating, at: now)
+            history.recordRunning(
+                since: run.startOrderTime, isHealthy: isChecked && !hasProblem, at: now)
+        case .starting: history.recordInactiveUnit(isPaused: isPaused, at: now)
         case .idle, .stopping, .backingOff, .cannotStart: break
         }
         if !hasFailure { self.run?.previousFailureTime = nil }
-    }
-
-    /// Returns what the end of `run` says about the health of the service.
-    func healthEvent(for end: CommandEnd, of run: CommandRun, at now: Instant)
-        -> ServiceHealthTracker.Event
-    {
-        guard !run.isStandby else { return .stopped }
-        // `raftd` kills the service itself if the guard does not stop it in time.
-        let wasKilled = end.reason == .itself && end.exit == .signal(9)
-        if wasKilled, run.isStopping || wasEndedByLeaseExpiry(end, at: now) { return .stopped }
-        return switch end.reason {
-        case .itself, .check, .address: .failed(.init(.run, in: run.term))
-        case .shutdown: .disqualified(run.term)
-        case .lease, .ordered: .stopped
-        }
     }
 
     /// Restores the failure that made the previous `raftd` exit under `--on-exit exit`, if the
@@ -105,10 +87,10 @@ extension LeaderCommand {
     /// broken service back and forth, and peer 3 would never get its turn.
     mutating func restoreFailureAfterExit(_ node: RaftNode, at now: Instant) {
         guard settings.exitsAfterFailedRun, !node.isLeader,
-            !hasFailure, healthTracker.health.failedRuns == 0,
+            !hasFailure, history.health.failedRuns == 0,
             node.host.recentRuns?.failedPeers.contains(node.id) == true
         else { return }
-        healthTracker.handle(.disqualified(node.durable.term), at: now)
+        history.disqualify(in: node.durable.term, at: now)
     }
 
     /// How many health checks must fail in a row before the service is moved.
@@ -138,7 +120,7 @@ extension LeaderCommand {
         if result == .passing { run?.hasCountedMachineCheck = false }
         if blocker == .check, let run, !run.isStandby, !run.hasCountedMachineCheck {
             self.run?.hasCountedMachineCheck = true
-            healthTracker.handle(.machineCheckFailed, at: step.now)
+            history.recordFailedMachineCheck(at: step.now)
         }
         applyHealthCheckResult(result, at: step.now)
         // The checked server may be down for days, and its failures must not fill the log.
@@ -152,7 +134,7 @@ extension LeaderCommand {
         if run?.checkFailure != nil || machineHealthCheck?.result?.failure != nil { return true }
         // The last run does not explain a newer problem.
         if case .cannotStart = phase { return false }
-        return exitTracker.hasFailedCheck && run?.problem == nil
+        return lastExit.hasFailedCheck && run?.problem == nil
     }
 
     /// Adds the result of the `--check-on all` health check to a report, if the service is not
@@ -171,6 +153,6 @@ extension ServiceServer {
     ///
     /// The result is zero unless the service has recently failed here, or keeps losing its lease.
     package func remainingPreemptionDelay(at now: Instant) -> Duration {
-        max(.zero, (command?.exitTracker.failures.unpreferredUntil ?? .zero) - now)
+        max(.zero, (command?.history.unpreferredUntil ?? .zero) - now)
     }
 }

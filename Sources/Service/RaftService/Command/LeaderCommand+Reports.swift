@@ -8,14 +8,16 @@ extension LeaderCommand {
     /// peer should do next.
     ///
     /// Returns `nil` if the peer does not have to react.
-    mutating func handleGuardReport(_ report: GuardReport, _ step: inout ServiceStep)
-        -> CommandExitTracker
-        .FailureReaction?
-    {
+    mutating func handleGuardReport<Machine>(
+        _ report: GuardReport, on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
+    ) -> FailureReaction? {
+        if case .started(let term, _) = report, term != .zero {
+            peer.report(.started(in: term, at: step.now))
+        }
         undoPromotionIfStandbyEnded(after: report)
         switch report {
         case .ready:
-            if case .cannotStart = guardState { exitTracker.failures.cancelBackoff() }
+            if case .cannotStart = guardState { history.cancelBackoff() }
             if case .cannotStart(.unguarded) = phase { enterPhase(.idle, at: step.now) }
             guardState = .ready
             return finishRunAfterGuardExit(&step)
@@ -24,21 +26,19 @@ extension LeaderCommand {
             run?.markUnitActivating()
             advanceTrial(at: step.now)
         case .crashed(run?.term, let end):
-            guard let run else { break }
-            exitTracker.countCrash(end, in: run, &step)
-            healthTracker.handle(.failed(.init(.run, in: run.term)), at: step.now)
+            reportDowntime(after: .restartedBySystemd, to: &peer, at: step.now)
+            handleUnitCrash(end, &step)
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
         case .started(run?.term, let process): handleServiceStarted(process, &step)
         case .cannotStart(run?.term, let number, let reason):
+            reportDowntime(after: .failedStart, to: &peer, at: step.now)
             return handleStartFailure(
                 .refused(errno: number, because: reason), in: run?.term ?? .zero, &step)
         case .cleaning(run?.term), .deactivating: run?.markCleaningUp()
         case .ended(run?.term, let end):
-            // While the peer is paused, a stopped unit or a failed check must not move the service.
-            // The guard may have begun to stop the service just before the pause.
-            let isExcusedByPause = settings.plan.service == .units || end.reason == .check
-            let staysOnThisPeer = isPaused && isExcusedByPause
-            return finishRun(end, staysOnThisPeer ? .restart : settings.exitPolicy, &step)
+            guard let outcome = classify(end, at: step.now) else { break }
+            reportDowntime(after: outcome, to: &peer, at: step.now)
+            return finishRun(end, as: outcome, &step)
         case .lingers(run?.term, let reason): markStuck(because: reason, &step)
         case .suspended(let process): updateSuspendedProcess(process, &step)
         // These reports belong to a run other than the current one.
@@ -74,9 +74,11 @@ extension LeaderCommand {
     /// Handles the exit of the guard process, which also ends the service.
     ///
     /// If a clean-up is configured, the replacement guard runs it before it reports that it is
-    /// ready. The service's run counts as ended only after that report.
-    mutating func handleGuardExit(_ step: inout ServiceStep) -> CommandExitTracker.FailureReaction?
-    {
+    /// ready. The service's run counts as ended only after that report, but its outage begins now.
+    mutating func handleGuardExit<Machine>(
+        on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
+    ) -> FailureReaction? {
+        reportDowntime(after: .lostGuard, to: &peer, at: step.now)
         guardState = .starting
         machineHealthCheck = nil
         isGuardPaused = false
@@ -98,8 +100,7 @@ extension LeaderCommand {
     /// The service's current run counts as ended at once, because there is no guard to run its
     /// clean-up.
     mutating func handleGuardStartFailure(_ reason: String, _ step: inout ServiceStep)
-        -> CommandExitTracker
-        .FailureReaction?
+        -> FailureReaction?
     {
         guardState = .cannotStart(.unguarded(reason))
         if settings.plan.hasCleanup, run != nil {
@@ -115,15 +116,6 @@ extension LeaderCommand {
     mutating func updateStoreSocketStatus(problem: String?, _ step: inout ServiceStep) {
         socketProblem = problem
         step.log(problem.map { .storeSocketFailed($0) } ?? .socketRestored)
-    }
-
-    /// Ends the current run, if there is one, after its guard process has died.
-    ///
-    /// The service is not at fault, so it is restarted regardless of the exit policy.
-    private mutating func finishRunAfterGuardExit(_ step: inout ServiceStep) -> CommandExitTracker
-        .FailureReaction?
-    {
-        finishRun(CommandEnd(.signal(9), because: .itself), .restart, &step)
     }
 
     /// Handles the guard's report that the service is running.
@@ -191,75 +183,5 @@ extension LeaderCommand {
         guard !isFailing else { return }
         run?.hasPassedCheck = true
         run?.hasCurrentCheckPass = true
-    }
-
-    /// Ends the current run, if any, because the service could not be started, and returns what the
-    /// peer should do next.
-    mutating func handleStartFailure(
-        _ failure: StartFailure, in term: Term, _ step: inout ServiceStep
-    )
-        -> CommandExitTracker
-        .FailureReaction?
-    {
-        // A waiting standby has term zero, and its failures are not failed runs.
-        if term != .zero { healthTracker.handle(.failed(.init(.start, in: term)), at: step.now) }
-        let wasStopping = run?.isStopping == true
-        if wasStopping {
-            enterPhaseAfterStop(at: step.now)
-        } else {
-            enterPhase(.cannotStart(failure), at: step.now)
-        }
-        return exitTracker.recordStartFailure(failure, in: term, wasStopping: wasStopping, &step)
-    }
-
-    /// Ends the current run, and returns what the peer should do next under the given exit policy.
-    ///
-    /// A standby that ends is always restarted.
-    private mutating func finishRun(
-        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ step: inout ServiceStep
-    ) -> CommandExitTracker.FailureReaction? {
-        guard let run else { return nil }
-        hasLastRunEndedWhileActive = run.stage != .starting
-        if wasEndedByLeaseExpiry(end, at: step.now) { interruptions.recordInterruption(of: run) }
-        healthTracker.handle(healthEvent(for: end, of: run, at: step.now), at: step.now)
-        let next = exitTracker.recordEndOfRun(run, end, run.isStandby ? .restart : policy, &step)
-        if next == nil {
-            enterPhaseAfterStop(at: step.now)
-        } else {
-            enterPhase(.backingOff, at: step.now)
-        }
-        return next
-    }
-
-    /// Ends a run that was stopped, and goes back to reporting the previous failure if the run has
-    /// not cleared it.
-    ///
-    /// Suppose that the service fails on peers 2 and 3. Peer 2 gets a second turn, and hands over
-    /// to peer 1 after 200 ms, before the service could fail again. If peer 2 then reported that it
-    /// is idle, scripts and older clients would count it as a working successor.
-    private mutating func enterPhaseAfterStop(at now: Instant) {
-        if let failureTime = run?.previousFailureTime {
-            enterPhase(.backingOff, at: failureTime)
-        } else {
-            enterPhase(.idle, at: now)
-        }
-    }
-
-    /// Returns whether the current run was stopped because the lease expired.
-    ///
-    /// Usually the guard process reports that reason itself. But after the machine was frozen,
-    /// `raftd` may wake up first, and stop or kill the service. That counts as an expiry too if the
-    /// lease was over or about to end.
-    ///
-    /// The result is `false` if the service had not yet started under the lease.
-    func wasEndedByLeaseExpiry(_ end: CommandEnd, at now: Instant) -> Bool {
-        guard let run, !run.isStandby else { return false }
-        let hadStarted = run.isLeaseConfirmed || end.exit != nil
-        guard hadStarted else { return false }
-        if end.reason == .lease { return true }
-        let wasKilled = end.reason == .itself && end.exit == .signal(9)
-        let wasEndedByDaemon = end.reason == .ordered || wasKilled
-        let stopTime = run.isStopping ? phaseStartTime : now
-        return wasEndedByDaemon && stopTime >= run.leaseUntil - settings.plan.noticeBeforeEnd
     }
 }

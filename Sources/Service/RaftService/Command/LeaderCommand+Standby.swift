@@ -53,7 +53,7 @@ extension LeaderCommand {
     /// Orders the guard process to start the service without a lease, unless a backoff or a
     /// clean-up is still in progress.
     private mutating func startStandby(_ step: inout ServiceStep) {
-        guard step.now >= exitTracker.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
+        guard step.now >= history.backoffEnd, failedCleanup?.isUnderWay != true else {
             return
         }
         switch guardState {
@@ -171,12 +171,12 @@ extension LeaderCommand {
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle {
-            report.timeUntilRestart = max(.zero, exitTracker.failures.backoffEnd - now)
+            report.timeUntilRestart = max(.zero, history.backoffEnd - now)
         }
         switch phase {
-        case .backingOff where !exitTracker.wasLastRunStandby: return report
+        case .backingOff where !history.wasLastRunStandby: return report
         case .backingOff:
-            let status = exitTracker.lastStatus.map { " with status \($0)" } ?? ""
+            let status = lastExit.status.map { " with status \($0)" } ?? ""
             report.reason = report.reason ?? "the standby exited\(status)"
         case .cannotStart(let failure): report.reason = "the standby cannot start: \(failure)"
         case .idle, .ordered: break
@@ -192,7 +192,7 @@ extension LeaderCommand {
             "state", CommandReport.StandbyState.allCases, standby)
         text.addCounter(
             "raft_standby_exits_total", "How often the command ended by itself before its answer.",
-            exitTracker.standbyExits)
+            history.standbyExits)
     }
 }
 

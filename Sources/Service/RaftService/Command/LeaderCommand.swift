@@ -27,9 +27,9 @@ internal import RaftServer
 ///    failing. Peer 1 keeps leading.
 /// 2. After three failures in a row (the default), the guard stops the service without waiting for
 ///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
-/// 3. `finishRun` records a failure in term 5 in the `healthTracker`. The `exitTracker`
-///    starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it
-///    would return `.restart`, and the service would start again on peer 1 after the backoff.
+/// 3. That end has the `RunOutcome` `.failedCheck`. `finishRun` records it in the `history`, which
+///    starts a backoff, and returns the reaction `.resign`. With `--on-exit restart`, it would
+///    return `.restart`, and the service would start again on peer 1 after the backoff.
 /// 4. `ServiceServer.applyFailureReaction` calls `RaftServer.planResignation()`. Then
 ///    `ServiceServer.syncPeerAndService` tells the peer that `work` has ended, and that its
 ///    `fitness` now includes the failure.
@@ -47,8 +47,10 @@ struct LeaderCommand: Hashable, Sendable {
     /// When the current phase began, or when the current run entered its stage.
     private(set) var phaseStartTime: Instant
     var guardState = GuardState.starting
-    var exitTracker: CommandExitTracker
-    var healthTracker: ServiceHealthTracker
+    var history: RunHistory
+    var lastExit = ExitDescription()
+    /// The start failure that was logged last, so that retries do not log the same failure again.
+    var loggedStartFailure: StartFailure?
     var interruptions = LeaseExpiryTracker()
     /// When this peer last checked whether to start the service.
     ///
@@ -144,8 +146,7 @@ struct LeaderCommand: Hashable, Sendable {
         self.settings = settings
         phaseStartTime = now
         lastStartCheck = now
-        exitTracker = CommandExitTracker(settings)
-        healthTracker = ServiceHealthTracker(hasCheck: settings.plan.check != nil)
+        history = RunHistory(hasCheck: settings.plan.check != nil)
     }
 
     /// The run of the service that was ordered and has not ended, or `nil` if there is none.
@@ -221,8 +222,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// expired. The result is then `nil` if this peer does not lead. A new standby runs without a
     /// lease, so it waits only for the backoff, on any peer.
     private func earliestServiceStart(given node: RaftNode) -> Instant? {
-        guard !settings.isStandby || run != nil else { return exitTracker.failures.backoffEnd }
-        return node.leaseFreeFrom.map { max(exitTracker.failures.backoffEnd, $0) }
+        guard !settings.isStandby || run != nil else { return history.backoffEnd }
+        return node.leaseFreeFrom.map { max(history.backoffEnd, $0) }
     }
 
     /// Returns the time that is left of the lease, if that is enough for the service to start its
@@ -246,7 +247,7 @@ extension LeaderCommand {
     /// - Returns: What the peer should do if the service cannot be started, and otherwise `nil`.
     mutating func syncServiceWithLease(
         of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
-    ) -> CommandExitTracker.FailureReaction? {
+    ) -> FailureReaction? {
         lastStartCheck = step.now
         guard let run else {
             let reaction = isWanted ? startServiceIfPossible(node, &step) : nil
@@ -279,8 +280,8 @@ extension LeaderCommand {
     ///   otherwise `nil`.
     private mutating func startServiceIfPossible(
         _ node: RaftNode, _ step: inout ServiceStep
-    ) -> CommandExitTracker.FailureReaction? {
-        guard step.now >= exitTracker.failures.backoffEnd,
+    ) -> FailureReaction? {
+        guard step.now >= history.backoffEnd,
             let lease = remainingLeaseIfEnoughToStart(of: node, at: step.now)
         else { return nil }
         switch guardState {
@@ -339,17 +340,15 @@ extension LeaderCommand {
     ///
     /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
     /// recently resigned for the same reason.
-    mutating func resignIfStoreSocketIsMissing(_ step: inout ServiceStep) -> CommandExitTracker
-        .FailureReaction?
-    {
+    mutating func resignIfStoreSocketIsMissing(_ step: inout ServiceStep) -> FailureReaction? {
         guard socketProblem != nil, let run, !run.isStandby, step.now >= nextSocketResignation
         else {
             return nil
         }
         nextSocketResignation = step.now + Self.socketResignationInterval
         stopService(&step)
-        healthTracker.handle(.disqualified(run.term), at: step.now)
-        exitTracker.failures.avoidPreempting(until: nextSocketResignation)
+        history.disqualify(in: run.term, at: step.now)
+        history.avoidPreempting(until: nextSocketResignation)
         return .resign
     }
 
@@ -381,10 +380,10 @@ extension LeaderCommand {
         let nextTry =
             isWanted ? earliestServiceStart(given: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
-            state: .idle, timeInState: now - phaseStartTime, exits: exitTracker.exits,
-            lastStatus: exitTracker.lastStatus.map { UInt64($0) }, reason: unkillableProcess)
+            state: .idle, timeInState: now - phaseStartTime, exits: history.exits,
+            lastStatus: lastExit.status.map { UInt64($0) }, reason: unkillableProcess)
         report.cleanupFailure = failedCleanup?.problem
-        report.failedCheck = exitTracker.hasFailedCheck
+        report.failedCheck = lastExit.hasFailedCheck
         report.hasCheckTimedOut = hasCheckTimedOut
         interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
@@ -402,13 +401,12 @@ extension LeaderCommand {
                 run.problem ?? unkillableProcess ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked =
                 settings.plan.check != nil && !run.isStandby && !run.hasCurrentCheckPass
-            let uptime = exitTracker.uptime(of: run, at: now)
-            report.failures = exitTracker.failures.consecutiveFailures(currentRun: uptime, at: now)
+            report.failures = history.consecutiveFailures(runningSince: run.startOrderTime, at: now)
         case .backingOff:
             report.state = .backingOff
             report.timeUntilRestart = nextTry
-            report.reason = unkillableProcess ?? exitTracker.advice
-            if unkillableProcess == nil { report.unitFailure = exitTracker.unitFailure }
+            report.reason = unkillableProcess ?? lastExit.advice
+            if unkillableProcess == nil { report.unitFailure = lastExit.unitFailure }
         case .cannotStart(let failure):
             report.state = .cannotStart
             report.timeUntilRestart = nextTry
@@ -434,7 +432,7 @@ extension LeaderCommand {
         text.addCounter(
             "raft_command_exits_total",
             "How often the service ended by itself, not counting a standby before its answer.",
-            report.exits - exitTracker.standbyExits)
+            report.exits - history.standbyExits)
         text.addCounter(
             "raft_command_interruptions_total",
             "How often an expired lease has stopped the service on this peer.", interruptions.total)

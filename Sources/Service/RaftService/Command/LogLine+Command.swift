@@ -93,7 +93,7 @@ extension LogLine {
 
     static func commandEnded(
         _ settings: CommandSettings, _ end: CommandEnd,
-        then reaction: CommandExitTracker.FailureReaction?
+        then reaction: FailureReaction?
     ) -> LogLine {
         let consequence =
             switch reaction {

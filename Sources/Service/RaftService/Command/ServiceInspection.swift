@@ -64,12 +64,12 @@ extension LeaderCommand {
         // again.
         if case .cannotStart(.refused) = phase {
             enterPhase(.idle, at: step.now)
-            healthTracker.handle(.startRepaired, at: step.now)
+            history.forgetFailedStart(at: step.now)
         }
     }
 
     mutating func advanceStartDoubts() {
-        startDoubts.advance(hasRun: run != nil, isProven: healthTracker.health.isProven)
+        startDoubts.advance(hasRun: run != nil, isProven: history.health.isProven)
     }
 
     /// Adds the findings of the last inspection to a report for clients.

@@ -113,7 +113,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             handleInput(.networkChanged(problem: pending.problem), &step)
         }
         command?.interruptions.recordOutageIfEnded(peer.node, at: step.now)
-        command?.exitTracker.failures.forgetFailureStreakIfOutdated(peer.node, at: step.now)
+        command?.history.forgetFailureStreakIfOutdated(peer.node, at: step.now)
         command?.restoreFailureAfterExit(peer.node, at: step.now)
         command?.markStuckIfOverdue(&step)
         syncPeerAndService(&step)
@@ -123,7 +123,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
-        command?.exitTracker.failures.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
+        command?.history.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
@@ -179,12 +179,10 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         case .withdrawn(let request): storeHandler.waitingClients.cancelListing(.socket(request))
         case .listed(let listing): storeHandler.deliverListing(listing, from: &peer, &step)
         case .guardReport(let report):
-            recordInHistory(report, at: step.now)
-            applyFailureReaction(command?.handleGuardReport(report, &step), &step)
+            applyFailureReaction(command?.handleGuardReport(report, on: &peer, &step), &step)
         case .guardGone:
-            recordServiceEndInHistory(.failed, at: step.now)
             if command == nil { step.log(.guardLost(running: nil)) }
-            applyFailureReaction(command?.handleGuardExit(&step), &step)
+            applyFailureReaction(command?.handleGuardExit(on: &peer, &step), &step)
         case .guardFailed(let reason):
             step.log(.guardStartFailed(reason))
             applyFailureReaction(command?.handleGuardStartFailure(reason, &step), &step)
@@ -220,7 +218,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         peer.report(.cleanup(hasFailed: command?.failedCleanup?.wasOnlyCutOff == false))
         peer.report(.pause(command?.workPause ?? .notPaused))
         peer.report(.fitness(fitness(at: step.now)))
-        if let health = command?.healthTracker.health { peer.report(.runs(health)) }
+        if let health = command?.history.health { peer.report(.runs(health)) }
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {
             step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
@@ -245,7 +243,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// Does nothing if the peer is already handing over or stopping.
     private mutating func applyFailureReaction(
-        _ reaction: CommandExitTracker.FailureReaction?, _ step: inout ServiceStep
+        _ reaction: FailureReaction?, _ step: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
         switch reaction {
@@ -254,41 +252,9 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         case .exit(let status):
             beginShutdown(status: status, &step)
             // The probes tell the followers of the failure, which this process is about to forget.
-            if let health = command?.healthTracker.health { peer.report(.runs(health)) }
+            if let health = command?.history.health { peer.report(.runs(health)) }
             peer.probeOtherMembers(&step.peer)
         }
-    }
-}
-
-// Records when the service starts and ends, for `raftctl history`.
-extension ServiceServer {
-    /// Records the start or the end of the service for `raftctl history`, if the guard's report
-    /// describes one.
-    private mutating func recordInHistory(_ report: GuardReport, at now: Instant) {
-        if case .started(let term, _) = report, term != .zero {
-            peer.report(.started(in: term, at: now))
-        }
-        if case .cannotStart(command?.run?.term, _, _) = report {
-            recordServiceEndInHistory(.failed, at: now)
-        }
-        guard case .ended(command?.run?.term, let end) = report else { return }
-        let isLeaseInterruption = command?.wasEndedByLeaseExpiry(end, at: now) == true
-        switch isLeaseInterruption ? .lease : end.reason {
-        case .itself, .check, .address: recordServiceEndInHistory(.failed, at: now)
-        case .lease: recordServiceEndInHistory(.lease, at: now)
-        case .ordered, .shutdown: recordServiceEndInHistory(.stopped, at: now)
-        }
-    }
-
-    /// Records the end of the service's current run for `raftctl history`.
-    ///
-    /// If the machine was frozen, `now` may be long after the real end. A run cannot outlive its
-    /// lease, so the recorded time is capped at the end of the lease.
-    private mutating func recordServiceEndInHistory(_ cause: ServiceDowntime.Cause, at now: Instant)
-    {
-        guard let run = command?.run else { return }
-        let end = min(now, run.leaseUntil)
-        peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: run.firstFailedCheck))
     }
 }
 

@@ -1,0 +1,37 @@
+internal import RaftGuard
+internal import RaftWire
+
+/// What clients are told about the last end of the service.
+///
+/// No decision of the peer depends on this value.
+struct ExitDescription: Hashable, Sendable {
+    /// The exit status as a shell reports it, or `nil` if no process has run.
+    private(set) var status: UInt32?
+
+    /// Whether the run was stopped because its health check failed.
+    private(set) var hasFailedCheck = false
+
+    /// A hint for the operator, or `nil` if there is nothing to add to the exit status.
+    private(set) var advice: String?
+
+    /// How a systemd unit ended the run, or `nil` if the run ended in another way.
+    private(set) var unitFailure: UnitFailure?
+
+    init() {}
+
+    init(_ end: CommandEnd) {
+        status = end.exit?.shellExitStatus
+        hasFailedCheck = end.reason == .check
+        if end.isInBackground { advice = "it goes into the background; start it in the foreground" }
+        if !end.cause.isEmpty { advice = "it \(end.cause)" }
+        unitFailure = end.unit.map {
+            UnitFailure(unit: $0.name, event: $0.isPlainExit ? nil : $0.event)
+        }
+    }
+
+    /// Takes over the exit status of a unit that systemd restarts.
+    mutating func recordUnitCrash(_ end: CommandEnd) {
+        status = end.exit?.shellExitStatus
+        hasFailedCheck = false
+    }
+}
