@@ -79,6 +79,11 @@ package struct JSONWriter: Sendable {
         close("]")
     }
 
+    /// Writes a field with an array that has one object on each line.
+    package mutating func write(_ array: MultilineArray, _ key: String) {
+        write(json: array.text, key)
+    }
+
     /// Writes the opening bracket of an object or an array.
     ///
     /// The key is `nil` if the new value is an element of an array.
@@ -119,21 +124,41 @@ package struct JSONWriter: Sendable {
 }
 
 extension JSONWriter {
+    /// A JSON array with one object on each line, so that people can read it too.
+    package struct MultilineArray: Sendable {
+        /// The encoded array, without a final line break.
+        package let text: String
+
+        /// Calls the closure to write the fields of each element.
+        package init<Element>(_ elements: [Element], _ body: (Element, inout JSONWriter) -> Void) {
+            let lines = elements.map { element in "  " + objectText { body(element, &$0) } }
+            text = lines.isEmpty ? "[]" : "[\n\(lines.joined(separator: ",\n"))\n]"
+        }
+    }
+
     /// Returns a JSON object as one line of text, with the fields that the closure writes.
     package static func objectLine(_ body: (inout JSONWriter) -> Void) -> String {
         objectText(body) + "\n"
     }
 
-    /// Returns a JSON array with one object on each line, so that people can read it too.
+    /// Returns the text of a `MultilineArray`, with a final line break.
     package static func multilineArray<Element>(
         _ elements: [Element], _ body: (Element, inout JSONWriter) -> Void
     ) -> String {
-        guard !elements.isEmpty else { return "[]\n" }
-        let objects = elements.map { element in "  " + objectText { body(element, &$0) } }
-        return "[\n\(objects.joined(separator: ",\n"))\n]\n"
+        MultilineArray(elements, body).text + "\n"
     }
 
-    private static func objectText(_ body: (inout JSONWriter) -> Void) -> String {
+    /// Returns a JSON object of arrays that each begin on a new line, with a final line break.
+    ///
+    /// The keys are escaped, so they may be any text.
+    package static func multilineObject(_ fields: [(key: String, value: MultilineArray)]) -> String
+    {
+        let lines = fields.map { "\($0.key.quoted): \($0.value.text)" }
+        return "{\n\(lines.joined(separator: ",\n"))\n}\n"
+    }
+
+    /// Returns a JSON object with the fields that the closure writes, without a final line break.
+    package static func objectText(_ body: (inout JSONWriter) -> Void) -> String {
         var writer = JSONWriter()
         body(&writer)
         return String(decoding: writer.finish(), as: UTF8.self)

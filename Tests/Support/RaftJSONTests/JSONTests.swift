@@ -41,6 +41,20 @@ struct JSONTests {
         #expect(JSONWriter.objectLine { _ in } == "{}\n")
     }
 
+    @Test("a multi-line list keeps its lines as a field of an object")
+    func nestedLines() {
+        let list = JSONWriter.MultilineArray([1]) { $1.write(UInt64($0), "n") }
+        let empty = JSONWriter.MultilineArray([] as [Int]) { _, _ in }
+        let object = JSONWriter.objectText { json in
+            json.write(list, "a")
+            json.write(empty, "b")
+        }
+        #expect(object == "{\"a\":[\n  {\"n\":1}\n],\"b\":[]}")
+        #expect(
+            JSONWriter.multilineObject([("a", list), ("\"", empty)])
+                == "{\n\"a\": [\n  {\"n\":1}\n],\n\"\\\"\": []\n}\n")
+    }
+
     @Test("a multi-line list is written with one object per line")
     func lines() {
         #expect(JSONWriter.multilineArray([] as [Int]) { _, _ in } == "[]\n")

@@ -25,8 +25,7 @@ struct MultiClusterOverview {
     /// A JSON object that maps each cluster's name to the output of `raftctl state --json` for that
     /// cluster.
     var json: String {
-        let fields = rows.map { "\($0.cluster.name.quoted): \($0.view.json.dropLast())" }
-        return "{\n\(fields.joined(separator: ",\n"))\n}\n"
+        JSONWriter.multilineObject(rows.map { ($0.cluster.name, $0.view.jsonArray) })
     }
 
     /// The machines of all clusters, in the order in which the cluster files first mention them.

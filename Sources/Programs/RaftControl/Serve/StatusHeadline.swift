@@ -42,25 +42,25 @@ struct StatusHeadline: Equatable {
 
     /// Returns the JSON data of the `headline` event that the live page receives.
     func json(at now: Instant) -> String {
-        let head = JSONWriter.objectLine { json in
+        let findings = JSONWriter.MultilineArray(findings) { finding, json in
+            json.write(finding.cause, "cause")
+            json.write(finding.remedy, "remedy")
+            json.write(finding.tone.rawValue, "tone")
+        }
+        let statuses = JSONWriter.MultilineArray(machineStatuses) { status, json in
+            json.write(status.machine, "machine")
+            json.write(status.text, "text")
+            json.write(status.tone.rawValue, "tone")
+        }
+        return JSONWriter.objectText { json in
             json.write(text, "text")
             json.write(tone.rawValue, "tone")
             json.write(milliseconds: since.map { now - $0 }, "sinceMilliseconds")
             json.write(advice.joined(separator: "; "), "advice")
             json.write(details.joined(separator: "; "), "facts")
+            json.write(findings, "findings")
+            json.write(statuses, "places")
         }
-        let findings = JSONWriter.multilineArray(findings) { finding, json in
-            json.write(finding.cause, "cause")
-            json.write(finding.remedy, "remedy")
-            json.write(finding.tone.rawValue, "tone")
-        }
-        let statuses = JSONWriter.multilineArray(machineStatuses) { status, json in
-            json.write(status.machine, "machine")
-            json.write(status.text, "text")
-            json.write(status.tone.rawValue, "tone")
-        }
-        return #"\#(head.dropLast(2)),"findings":\#(findings.dropLast()),"#
-            + #""places":\#(statuses.dropLast())}"#
     }
 
     /// Returns this headline, but keeps the `since` time of `last` if the new time differs only by

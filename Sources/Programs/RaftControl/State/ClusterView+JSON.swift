@@ -6,18 +6,21 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension ClusterView {
-    /// The output of `raftctl state --json`, which is an array with one object per peer.
+    /// The output of `raftctl state --json`.
+    var json: String { jsonArray.text + "\n" }
+
+    /// An array with one object per peer.
     ///
     /// The peers are in the order of the cluster file. The field `differsFromMost` appears if a
     /// peer's `cluster.json` differs from that of most peers, and `differsFromHere` if it differs
     /// from this machine's. Each field names the group of settings that differs.
-    var json: String {
+    var jsonArray: JSONWriter.MultilineArray {
         let digests = reports.compactMap(\.configuration)
         let common = (
             safety: digests.map(\.safety).mostFrequent, layout: digests.map(\.layout).mostFrequent
         )
         let here = (safety: configuration?.safety, layout: configuration?.layout)
-        return JSONWriter.multilineArray(peers) { peer, json in
+        return JSONWriter.MultilineArray(peers) { peer, json in
             peer.write(to: &json)
             guard let file = peer.report?.configuration else { return }
             for (other, key) in [(common, "differsFromMost"), (here, "differsFromHere")] {

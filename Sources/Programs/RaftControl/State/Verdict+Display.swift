@@ -59,19 +59,22 @@ extension Verdict {
     ///
     /// The field `unfinishedTests` is present only if there is such a test.
     func json(unfinishedTests: [UnfinishedTest]) -> String {
-        let list = JSONWriter.multilineArray(findings) { finding, json in
+        let list = JSONWriter.MultilineArray(findings) { finding, json in
             json.write(finding.code.rawValue, "code")
             json.write("\(finding.severity)", "severity")
             json.write(finding.peers.map(\.number), "peers")
             json.write(text(of: finding), "text")
         }
-        let tests = JSONWriter.multilineArray(unfinishedTests) { test, json in
+        let tests = JSONWriter.MultilineArray(unfinishedTests) { test, json in
             json.write(test.kind.rawValue, "test")
             json.write(test.peers.map(\.number), "peers")
             json.write(test.text(view.machines), "text")
         }
-        let unfinished = unfinishedTests.isEmpty ? "" : #","unfinishedTests":\#(tests.dropLast())"#
-        return #"{"ok":\#(passesCheck),"findings":\#(list.dropLast())\#(unfinished)}"#
+        return JSONWriter.objectText { json in
+            json.write(passesCheck, "ok")
+            json.write(list, "findings")
+            if !unfinishedTests.isEmpty { json.write(tests, "unfinishedTests") }
+        }
     }
 
     /// An explanation of why the store cannot commit any entry, if disk problems are the cause.
