@@ -1,5 +1,5 @@
 extension Finding.Code: CaseIterable {
-    /// All codes.
+    /// All codes, as `.ci/run findings` checks.
     ///
     /// Of two findings with the same severity, the one whose code comes first is reported first.
     package static let allCases: [Finding.Code] = [
