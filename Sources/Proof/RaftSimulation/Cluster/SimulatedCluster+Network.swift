@@ -205,8 +205,7 @@ extension SimulatedCluster {
 }
 
 extension Message {
-    /// The same message without the newer fields, as an old peer (one built from commit 0c2e84b)
-    /// would send it.
+    /// The same message without the newer fields, as a peer of version 0.1.0 would send it.
     fileprivate var withoutNewerFields: Message {
         switch self {
         case .appendEntries(let request):
