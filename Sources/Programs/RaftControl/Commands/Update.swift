@@ -186,10 +186,9 @@ extension CommandContext {
         let files = try filesWithOptionsApplied(to: old, moves, installedState)
 
         // Check that this machine and the cluster can use the new files.
-        let addressUpdate = try AddressUpdate(
-            from: old, to: files, moves: moves, otherArguments: arguments.changedSettings,
-            on: installation, view)
-        let setup = try installation.validateSetup(files, checking: addressUpdate.checkableFiles)
+        let (addressUpdate, checkableFiles) = try installation.checkAddressChange(
+            from: old, to: files, moves: moves, otherArguments: arguments.changedSettings, view)
+        let setup = try installation.validateSetup(files, checking: checkableFiles)
         let facts = try installation.readMachineFacts(for: setup)
         let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
@@ -236,8 +235,8 @@ extension CommandContext {
             hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
         let differences = outcome.isChanged ? outcome.differences : [unchanged]
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
-        var lines = (differences + healthCheckLines + warnings + addressUpdate.notes).map(
-            \.printable)
+        let notes = addressUpdate.notes(cluster: installation.paths.name)
+        var lines = (differences + healthCheckLines + warnings + notes).map(\.printable)
         if isDryRun { lines += plan.dryRunLines(installation.paths) }
         lines += remainingWorkLines(after: outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }

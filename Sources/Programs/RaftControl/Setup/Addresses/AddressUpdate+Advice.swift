@@ -1,0 +1,47 @@
+internal import RaftCommandLine
+internal import RaftConfiguration
+
+// Tells the operator what `raftctl update` has found out about the machines that move.
+extension AddressUpdate {
+    /// Returns the lines to print before the commands that finish the update.
+    func notes(cluster: String) -> [String] {
+        [noteAboutOriginals, adviceAboutGuessedMoves(cluster: cluster), adviceAboutPendingMoves]
+            .compactMap(\.self)
+    }
+
+    private var noteAboutOriginals: String? {
+        guard !silentMoves.isEmpty else { return nil }
+        return IdentityCheck.noteAboutOriginals(of: silentMoves.map(\.old))
+    }
+
+    private func adviceAboutGuessedMoves(cluster: String) -> String? {
+        guard let first = guessedMoves.first else { return nil }
+        return "\(first.new.host) counts as a new machine. If it is \(first.old.host) under a new "
+            + "name or address, skip the commands below, and run: "
+            + guessedMoves.updateCommand(for: cluster)
+    }
+
+    private var adviceAboutPendingMoves: String? {
+        guard !pendingMoves.isEmpty else { return nil }
+        let hosts = pendingMoves.map(\.new.host).joinedAsList(with: "and")
+        let ownWarning = isOwnMovePending ? " Until then, this machine's peer cannot restart." : ""
+        return
+            "Nothing has moved to \(hosts) yet. Run the commands below after the move.\(ownWarning)"
+    }
+
+    /// Returns the error for a list of machines that mistakes the first of `moves` for a newcomer.
+    ///
+    /// `otherArguments` are the remaining options of the command. They are `nil` if the moves do not
+    /// lead to the listed machines, so that a second update has to follow.
+    static func error(
+        advising moves: [MachineMove], with otherArguments: [String]?, cluster: String
+    )
+        -> CommandError
+    {
+        let command = [moves.updateCommand(for: cluster)] + (otherArguments ?? [])
+        return CommandError(
+            "\(moves[0].new.host) is not a new machine, but \(moves[0].old.host) under a new name or "
+                + "address. To let it keep its id and its data, "
+                + "\(otherArguments == nil ? "first " : "")run: \(command.joined(separator: " "))")
+    }
+}
