@@ -42,7 +42,8 @@ extension Command {
 
                 A new name in the list is a new machine. If a machine has only a new name or
                 address, use --move instead of a list, before or after the machine has moved. update
-                refuses a move to a clone whose original still answers.
+                refuses a move to a clone whose original still answers. It cannot see an original
+                that is off or cut off, so never use --move for a restored backup; see recover.
 
                 update changes only this machine, so it works without a majority. It writes the
                 files, enables raftd@NAME, and reloads the peer if it is running. It removes the

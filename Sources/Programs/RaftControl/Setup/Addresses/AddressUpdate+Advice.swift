@@ -11,7 +11,15 @@ extension AddressUpdate {
 
     private var noteAboutOriginals: String? {
         guard !silentMoves.isEmpty else { return nil }
-        return IdentityCheck.noteAboutOriginals(of: silentMoves.map(\.old))
+        let hosts = silentMoves.map(\.old.host).joinedAsList(with: "or")
+        if hasMajority {
+            return "If a disk was copied from \(hosts), the original must never start again."
+        }
+        return "Warning: no majority answers at the old addresses, so the cluster may still be "
+            + "running there, cut off from this machine. Go on only if each moved machine is the "
+            + "original, and not a copy of \(hosts). Otherwise the service can run twice, and "
+            + "confirmed writes can be lost. For a restored backup, undo this update, and see "
+            + "raftctl recover --help."
     }
 
     private func adviceAboutGuessedMoves(cluster: String) -> String? {

@@ -20,17 +20,31 @@ struct AddressUpdate {
     /// therefore still exist.
     let silentMoves: [MachineMove]
 
+    /// Whether most members answer at their old addresses, which rules out that the silent ones run
+    /// the service on the other side of a broken network.
+    let hasMajority: Bool
+
     /// The moves that a new list of machines may stand for.
     var guessedMoves: [MachineMove] = []
 
     /// Judges the moves that `--move` asks for.
-    init(moves: [MachineMove], ownID: NodeID?, _ whereabouts: Whereabouts, _ view: ClusterView) {
+    init(
+        moves: [MachineMove], ownID: NodeID?, members: [NodeID], _ whereabouts: Whereabouts,
+        _ view: ClusterView
+    ) {
         let pending = Self.findPendingMoves(among: moves, ownID: ownID, whereabouts)
         pendingMoves = pending
         isOwnMovePending = pending.contains { $0.id == ownID }
         displacedPeers = moves.filter { pending.contains($0) || view.report(of: $0.id) == nil }
             .map(\.id)
-        silentMoves = moves.filter { whereabouts.state(of: $0) == .oldIsSilent }
+        silentMoves = moves.filter(whereabouts.isSilentAtOldAddress)
+        let answerCount = members.count { id in
+            guard let move = moves.first(where: { $0.id == id }) else {
+                return view.report(of: id) != nil
+            }
+            return !whereabouts.isSilentAtOldAddress(move)
+        }
+        hasMajority = answerCount > members.count / 2
     }
 
     private static func findPendingMoves(

@@ -72,12 +72,6 @@ struct IdentityCheck {
         return "raftctl leave \(name) && mv \(data) \(data).copy && raftctl leave \(name) --undo"
     }
 
-    /// Returns the note for a command that goes on because a peer is silent at its old address.
-    static func noteAboutOriginals(of addresses: [PeerAddress]) -> String {
-        "If a disk was copied from \(addresses.map(\.host).joinedAsList(with: "or")), the original "
-            + "must never start again."
-    }
-
     /// The note for `leave --undo`, unless an address shows that this machine is the original.
     var noteAboutOriginal: String? {
         guard let owner = state.owner, let ownAddress else { return nil }
@@ -85,7 +79,10 @@ struct IdentityCheck {
             !$0.isLoopback
         }
         let isOriginal = !addresses.isEmpty && addresses.allSatisfy(whereabouts.isLocal)
-        return isOriginal ? nil : Self.noteAboutOriginals(of: [ownAddress])
+        return isOriginal
+            ? nil
+            : "If this disk was copied from \(ownAddress.host), the original must never run again, "
+                + "or the service can run twice."
     }
 
     /// Returns the address of another machine from which the owner of this machine's data answers.

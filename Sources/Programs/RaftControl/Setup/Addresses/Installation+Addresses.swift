@@ -31,7 +31,9 @@ extension Installation {
         try check.checkThatNoMoveLeadsToCopy(moves + hidden)
         try check.checkThatDataIsNoCopy()
 
-        var update = AddressUpdate(moves: moves, ownID: check.state.owner, check.whereabouts, view)
+        let members = check.state.currentMembers(consulting: view)
+        var update = AddressUpdate(
+            moves: moves, ownID: check.state.owner, members: members, check.whereabouts, view)
         if moves.isEmpty {
             update.guessedMoves = AddressUpdate.guessMoves(
                 from: oldFile, to: newFile, besides: hidden, view)

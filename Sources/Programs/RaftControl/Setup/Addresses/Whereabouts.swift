@@ -66,6 +66,16 @@ struct Whereabouts {
         return isLocal(original) ? .twoMachines : .perhapsTwoMachines
     }
 
+    /// Returns whether a moved peer fails to answer where it used to be.
+    ///
+    /// An answer under the old name is not enough. On a copy of db3, `127.0.1.1 db3` makes the copy
+    /// itself answer, and a DHCP server may give the name to the copy too.
+    func isSilentAtOldAddress(_ move: MachineMove) -> Bool {
+        let remembered = book.entries.filter { $0.id == move.id && !isLocal($0.address) }
+        return state(of: move) == .oldIsSilent
+            || remembered.contains { survey.reports[$0.address]?.id != move.id }
+    }
+
     /// Returns whether one of a peer's old addresses belongs to the machine with its new name.
     private func isOnNewMachine(_ address: SocketAddress, of move: MachineMove) -> Bool {
         guard !isLocal(address), !isHere(move.new) else {
