@@ -1,6 +1,8 @@
 import Raft
 import RaftCommandLine
 import RaftConfiguration
+import RaftPOSIX
+import RaftResources
 import RaftWire
 import Testing
 
@@ -105,6 +107,25 @@ struct UpdateTests {
     func badMoves(_ line: String, _ phrase: String) {
         let error = #expect(throws: UsageError.self) { try files("; \(line)") }
         #expect(error?.description.contains(phrase) == true)
+    }
+
+    @Test(
+        "a move to an address that is no single machine's is refused",
+        arguments: [
+            ("--move db3=0.0.0.0", true), ("--move db3=::", true), ("--move db3=10.0.1.99", true),
+            ("--move db3=LocalHost", true), ("--move db3=127.0.1.1", true),
+            ("--move db3=::1", true), ("--move db3=10.0.1.98 --floating-ip 10.0.1.98/24", true),
+            ("--move db3=10.0.1.99 --floating-ip 10.0.1.98/24", false), ("--move db3=c", false),
+            ("db1; --move db1=localhost", false),
+        ])
+    func wrongAddress(_ line: String, isRefused: Bool) throws {
+        let start = "--floating-ip 10.0.1.99/24"
+        let new = try files("\(start); \(line)")
+        let move = try #require(new.moves(since: files(start)).first)
+        let moved = try file(new.clusterFileText)
+        let floating = new.service.options.addresses.map(\.address.host)
+        let result: Void? = try? move.checkNewAddress(in: moved, floatingHosts: floating)
+        #expect((result == nil) == isRefused)
     }
 
     @Test(

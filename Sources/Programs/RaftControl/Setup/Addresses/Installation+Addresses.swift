@@ -19,6 +19,8 @@ extension Installation {
     ) throws -> (update: AddressUpdate, checkableFiles: SharedClusterFiles) {
         let oldFile = try old.configuration(at: paths)
         let newFile = try new.configuration(at: paths)
+        let floatingHosts = new.service.options.addresses.map(\.address.host)
+        for move in moves { try move.checkNewAddress(in: newFile, floatingHosts: floatingHosts) }
         // With `--port`, a move that is still to come is checked at its old host and the new port.
         let pendingAddresses = moves.compactMap { move in
             newFile.peer(move.id).flatMap { move.old.withPort($0.address.port) }

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftPOSIX
 
 extension Flag {
     static let move = Flag(
@@ -19,6 +20,26 @@ struct MachineMove: Equatable {
 
     /// The flag that asks for this move, quoted for a shell.
     var shellArgument: String { "\(Flag.move.name) \("\(old.host)=\(new.host)".shellQuoted)" }
+
+    /// Throws if the other machines could never reach this one at the new address, as it is spelled.
+    ///
+    /// `file` and `floatingHosts` are the settings after the update.
+    func checkNewAddress(in file: ClusterConfiguration, floatingHosts: [SocketAddress.Host]) throws
+    {
+        let problem: String
+        if new.literal?.isWildcard == true {
+            problem = "is not an address that others can reach"
+        } else if let host = new.literal?.host, floatingHosts.contains(host) {
+            problem = "is the floating address, which moves with the service"
+        } else if new.isLoopback, !file.peers.allSatisfy(\.address.isLoopback) {
+            problem = "is a loopback address, which the other machines cannot reach"
+        } else {
+            return
+        }
+        throw CommandError(
+            "\(new.host) \(problem); give --move the machine's own name or address",
+            status: .badConfiguration)
+    }
 }
 
 extension [MachineMove] {
