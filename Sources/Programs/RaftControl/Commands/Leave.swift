@@ -36,7 +36,9 @@ extension Command {
                 member, it enables and starts the service's units again. On a machine that is no
                 longer a member, it leaves them stopped. If this machine is still one of several
                 members, or is a clone whose original still answers, it changes nothing and exits
-                with 1.
+                with 1. If no peer runs here, and the member's name or address leads to another
+                machine, this may be a clone too. The units then stay stopped, and leave prints the
+                command that starts them.
                 """,
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
@@ -66,6 +68,13 @@ extension Command {
         }
         try identity.checkThatDataIsNoCopy()
         try context.checkUndoIsAllowed(installedState, view)
+        // An original that listens only at 127.0.1.1 cannot answer its clone. Behind NAT, the address
+        // leads elsewhere too, but there the peer runs.
+        if let address = identity.ownAddressLeadingElsewhere,
+            try installation.unitProperty("ActiveState") != "active"
+        {
+            return try executor.leaveAndUndoSetup(cluster, possibleOriginal: address)
+        }
         if let note = identity.noteAboutOriginal { try context.console.write(lines: [note]) }
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
@@ -124,8 +133,11 @@ extension SetupExecutor {
     ///
     /// If this machine is the last member, the service's units are enabled and started as ordinary
     /// systemd units. Otherwise they stay stopped, because the remaining members still run the
-    /// service, and it must not run twice.
-    fileprivate func leaveAndUndoSetup(_ cluster: String) throws -> ExitStatus {
+    /// service, and it must not run twice. They also stay stopped if this machine may be a copy of
+    /// the last member, which would then be at `possibleOriginal`.
+    fileprivate func leaveAndUndoSetup(_ cluster: String, possibleOriginal: PeerAddress? = nil)
+        throws -> ExitStatus
+    {
         let installedState = installation.installedState
         let configured = installation.configuredService.flatMap {
             $0.raftdArguments.isEmpty ? nil : $0
@@ -134,7 +146,8 @@ extension SetupExecutor {
             (configured
             ?? ServiceDefinition(installedState.note?.serviceArguments ?? []).resolvingUnitAliases)
             .options
-        let isLastMember = installedState.currentMembers(consulting: view) == [installedState.owner]
+        let isOnlyMember = installedState.currentMembers(consulting: view) == [installedState.owner]
+        let isLastMember = isOnlyMember && possibleOriginal == nil
         let facts = try installation.readMachineFacts(
             cluster: cluster, units: serviceArguments.units)
         var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
@@ -149,9 +162,32 @@ extension SetupExecutor {
         if isLastMember {
             lines += serviceArguments.addresses.map { "The floating address \($0.host) is gone." }
         }
+        var advice: [String] {
+            guard isOnlyMember, let host = possibleOriginal?.host, !serviceArguments.units.isEmpty
+            else { return [] }
+            return [
+                "\(host) does not lead to this machine, so this may be a clone whose original still "
+                    + "runs the service. If no other machine runs it, run: "
+                    + commandToRestore(serviceArguments.units, on: facts)
+            ]
+        }
         return try run(
             .leavingAndRestoringUnits(
                 serviceArguments.units, isLastMember: isLastMember, on: facts),
-            thenPrint: lines)
+            thenPrint: lines + advice)
+    }
+
+    /// Returns a command line that enables and starts units that `leave` has stopped.
+    ///
+    /// It first removes any gate that `leave` has had to keep.
+    private func commandToRestore(_ units: [UnitName], on facts: MachineFacts) -> String {
+        let gates = units.map(facts.gateDropInPath).filter { FileUtilities.exists($0) }
+        var commands = gates.map { "rm \($0.shellQuoted)" }
+        if !gates.isEmpty { commands.append("systemctl daemon-reload") }
+        for unit in units {
+            let verb = facts.unitFileKinds[unit] == .generated ? "start" : "enable --now"
+            commands.append("systemctl \(verb) \(unit.description.shellQuoted)")
+        }
+        return commands.joined(separator: " && ")
     }
 }

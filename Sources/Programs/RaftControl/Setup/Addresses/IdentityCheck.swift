@@ -85,6 +85,14 @@ struct IdentityCheck {
                 + "or the service can run twice."
     }
 
+    /// The name or address of the data's owner, if it leads only to another machine.
+    ///
+    /// A name that does not resolve leads nowhere, and gives `nil`.
+    var ownAddressLeadingElsewhere: PeerAddress? {
+        guard let ownAddress, whereabouts.resolved[ownAddress]?.isEmpty == false else { return nil }
+        return whereabouts.isHere(ownAddress) ? nil : ownAddress
+    }
+
     /// Returns the address of another machine from which the owner of this machine's data answers.
     ///
     /// The owner is also looked for at its address in `file`.
