@@ -366,10 +366,29 @@ struct UpdateTests {
             try rollout("--witness db1 --witness db3", outdated: [2]).abbreviated == [
                 "db2 join, db3 join, db2 restart, ready"
             ])
-        let restarts = "db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart, wait"
-        #expect(try rollout { $0.isDrained = !$0.isLeader }.abbreviated == [restarts])
+        let restarts = "db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart"
+        #expect(try rollout { $0.isDrained = !$0.isLeader }.abbreviated == [restarts + ", wait"])
         #expect(
             try rollout { $0.command?.state = .cannotStart }.abbreviated == [restarts + ", ready"])
+    }
+
+    @Test("in a new network, the cluster has to be ready as soon as two peers have restarted")
+    func newNetwork() throws {
+        let instructions = try rollout("", [.stands(1), .stands(1), .stands(1)]) {
+            $0.command?.isUnfit = true
+        }
+        #expect(
+            instructions.abbreviated == [
+                "db2 join, db3 join, restart, wait, db2 restart, ready, db3 restart, ready"
+            ])
+    }
+
+    @Test("while the service runs, a broken follower restarts first, and each peer is waited for")
+    func brokenFollower() throws {
+        let instructions = try rollout { $0.command?.isUnfit = $0.id == NodeID(3) }
+        #expect(
+            instructions.abbreviated[0].hasPrefix(
+                "db2 join, db3 join, db3 restart, ready, restart, ready, drain db2"))
     }
 
     @Test("if the leader leaves, every machine that may have taken over is drained in its turn")
@@ -538,7 +557,7 @@ struct UpdateTests {
         verify(
             try rollout { $0.command = nil }.abbreviated,
             are: """
-                db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart, wait, ready
+                db2 join, db3 join, restart, wait, db3 restart, wait, db2 restart, ready
                 """)
         verify(
             try rollout("--prefer db3") { $0.isDrained = $0.id == NodeID(3) }.abbreviated,

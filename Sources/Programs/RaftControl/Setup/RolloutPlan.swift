@@ -153,11 +153,27 @@ struct RolloutPlan {
     /// Whether the service is broken already, so that the update may be its fix.
     private var isServiceFailing: Bool { view.verdict.leaderServiceStatus == .failing }
 
-    /// The wait between two restarts, which must not depend on a restart that is still to come.
-    private var wait: Step {
-        let addsOrRemovesService = hasService != (view.serviceName != nil)
-        return canBecomeReady && !isServiceFailing && !addsOrRemovesService
-            ? .waitUntilReady : .waitForLeader
+    /// Returns whether a peer cannot run the service until a restart gives it the new settings.
+    private func awaitsRepair(_ id: NodeID) -> Bool {
+        isServiceFailing
+            || view.verdict.worstFinding(among: [.networkUnfit, .noSuccessor], about: id) != nil
+    }
+
+    /// Returns the wait that precedes the restarts of the `remaining` peers, and so must not depend
+    /// on them.
+    ///
+    /// A ready cluster has a leader and a successor that can both run the service. Suppose that a new
+    /// router has left peers 1, 2 and 3 without a usable floating address. After the restart of
+    /// peer 1, there can only be a leader. After that of peer 2, the cluster can be ready, and peer 3
+    /// waits for that.
+    private func wait(before remaining: [NodeID]) -> Step {
+        // It is a fault if only some of the peers have a service.
+        let isMixed = hasService != (view.serviceName != nil) && !remaining.isEmpty
+        guard canBecomeReady, !isMixed else { return .waitForLeader }
+        let broken = remaining.filter(awaitsRepair)
+        let working = eligiblePeers.filter { !broken.contains($0) }
+        let hasLeaderAndSuccessor = working.count >= 2 && leader.map(broken.contains) != true
+        return broken.isEmpty || hasLeaderAndSuccessor ? .waitUntilReady : .waitForLeader
     }
 
     /// The peers that can lead after the change, because they are not witnesses, drained or silent.
@@ -189,18 +205,22 @@ struct RolloutPlan {
         let preferred = followers.filter {
             $0 == preferredPeer && leader.map(eligiblePeers.contains) == true
         }
-        let order =
-            preferred + followers.filter { !preferred.contains($0) } + due.filter { $0 == leader }
+        // Repairs come early, because the cluster cannot be ready without them.
+        let repaired = followers.filter { awaitsRepair($0) && eligiblePeers.contains($0) }
+        let order = (preferred + repaired + followers + due).distinct
         let settling: [Step] = displacedPeers.isEmpty || order.isEmpty ? [] : [.waitForLeader]
         return draining(preferred, during: invitations + membershipSteps) + settling
-            + order.flatMap(restartSteps)
+            + order.indices.flatMap {
+                restartSteps(for: order[$0], before: Array(order[($0 + 1)...]))
+            }
     }
 
     /// Returns the steps that restart one peer, after moving the service away if it runs there.
     ///
     /// If the new version fails elsewhere, `drain` brings the service back and ends the rollout.
     /// The peer is undrained before its restart, because a peer that does not start could not be.
-    private func restartSteps(for id: NodeID) -> [Step] {
+    private func restartSteps(for id: NodeID, before remaining: [NodeID]) -> [Step] {
+        let wait = wait(before: remaining)
         guard mustMoveService(awayFrom: id) else { return [.restart(id), wait] }
         let steps: [Step] = [.drain(id), .undrain(id), wait, .restart(id), wait]
         return id == leader && id == preferredPeer ? steps + [.transfer(to: id), wait] : steps
