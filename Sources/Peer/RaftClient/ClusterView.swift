@@ -64,6 +64,10 @@ package struct ClusterView: Hashable, Sendable {
     /// suggest its commands.
     package var script: String?
 
+    /// Whether the client's machine has a peer of this cluster, but not the IP address that the
+    /// cluster file lists for that peer.
+    package var hasLostOwnAddress = false
+
     /// How long the client waited for the peers to reply.
     ///
     /// It is `nil` if the timeout is not known.

@@ -64,6 +64,17 @@ struct FirewallAdviceTests {
         #expect(follower.verdict.description.hasSuffix("bring back db1 or db3" + advice(on: "db2")))
     }
 
+    @Test("a machine that has lost its address is pointed to --move, unless a peer answers")
+    func lostAddress() throws {
+        for hidden: [UInt64] in [[1, 2, 3], [1, 2]] {
+            var moved = try view(hiding: hidden)
+            moved.hasLostOwnAddress = true
+            let advice = moved.verdict.description
+            #expect(advice.contains("raftctl update demo --move") == (hidden.count == 3))
+            #expect(advice.contains("firewall") == (hidden.count == 2))
+        }
+    }
+
     @Test("a follower that hears its leader does not claim that the service is down")
     func summary() throws {
         #expect(try view(hiding: [1, 3]).verdict.summary.hasPrefix("demo may be down; "))

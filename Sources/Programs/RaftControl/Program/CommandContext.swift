@@ -242,10 +242,10 @@ struct CommandContext {
         addingDiagnosticDetails(to: view).verdict.description
     }
 
-    /// Returns a copy of the view with two details that make error messages more helpful.
+    /// Returns a copy of the view with details that make error messages more helpful.
     ///
-    /// One is the command's timeout, so that a message can say how long the command waited. The
-    /// other is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
+    /// One is the command's timeout, so that a message can say how long the command waited.
+    /// Another is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
     /// added only if that script has started the cluster, or could start it now.
     func addingDiagnosticDetails(to view: ClusterView) -> ClusterView {
         var view = view
@@ -253,6 +253,9 @@ struct CommandContext {
         view.script = DevelopmentCluster.find()?.launchScriptPath(forClusterFile: view.fileName)
         if view.script == nil, view.isStoppedOnLoopback {
             view.script = ClusterConfiguration.launchScript(forFile: view.fileName)
+        }
+        if view.isInstalled, view.reports.isEmpty {
+            view.hasLostOwnAddress = SetupPaths(name: view.cluster).hasLostAddress(in: view)
         }
         return view
     }

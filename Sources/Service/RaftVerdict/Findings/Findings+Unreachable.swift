@@ -74,6 +74,13 @@ extension ClusterView {
     fileprivate func noMajorityRemedy(absent: [NodeID]) -> Remedy {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
         if let script, isStoppedOnLoopback { return "start them with \(.script(script))" }
+        if hasLostOwnAddress, reports.isEmpty {
+            return """
+                this machine does not have its address from \(fileName); if it has moved, run \
+                \(.setup("update", cluster, "--move", "OLD=NEW")), with one --move for each machine \
+                that has moved
+                """
+        }
         let blocked = peersPossiblyBehindFirewall(among: absent)
         guard absent.count < members.count else {
             return "\(noAnswerRemedy(mayBeFirewall: !blocked.isEmpty))"

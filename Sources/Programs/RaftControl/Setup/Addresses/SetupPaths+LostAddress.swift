@@ -1,0 +1,18 @@
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftStorage
+
+extension SetupPaths {
+    /// Returns whether this machine has a peer's data, but not the IP address listed for that peer.
+    func hasLostAddress(in view: ClusterView) -> Bool {
+        guard FileUtilities.exists(dataDirectory),
+            let machineAddresses = try? SocketAddress.ownAddresses()
+        else { return false }
+        // Only root can read the owner. For other users, none of the listed addresses may be here.
+        let owner = Storage.readOwner(dataDirectory, in: LocalFileSystem())?.id
+        let addresses = owner.map { [view.address(of: $0)] } ?? view.peers.map(\.peer.address)
+        return addresses.allSatisfy { $0?.literal?.isLocal(among: machineAddresses) == false }
+    }
+}
