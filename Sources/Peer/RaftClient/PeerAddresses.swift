@@ -237,7 +237,7 @@ struct PeerAddresses {
         guard let answer = entries[index].lookup?.takeResult() else { return false }
         entries[index].lookup = nil
         let found = (try? answer.get()) ?? []
-        let usable = book.usableAddresses(among: found)
+        let usable = book.usableAddresses(of: "\(entries[index].address)", among: found)
         if !usable.isEmpty {
             setResolvedAddresses(usable, of: index)
         } else if case .failure(let error) = answer {
@@ -325,18 +325,8 @@ extension PeerAddresses {
 extension [ClusterConfiguration.Peer] {
     /// Returns the id of the peer that has the given host name, or `nil` unless exactly one peer
     /// does.
-    ///
-    /// The names also match if one of them lacks the domain.
     fileprivate func uniquePeer(withHostName hostName: String) -> NodeID? {
-        func dnsLabels(_ name: String) -> [Substring] { name.lowercased().split(separator: ".") }
-        let own = dnsLabels(hostName)
-        let matches = filter { peer in
-            guard peer.address.isName else { return false }
-            let other = dnsLabels(peer.address.host)
-            if other == own { return true }
-            let eitherLacksDomain = own.count == 1 || other.count == 1
-            return eitherLacksDomain && other.first == own.first
-        }
+        let matches = filter { $0.address.hasHostName(hostName) }
         return matches.count == 1 ? matches[0].id : nil
     }
 }

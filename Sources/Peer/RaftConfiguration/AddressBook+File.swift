@@ -26,7 +26,10 @@ extension AddressBook {
         }
         self.init(
             peers.compactMap(Entry.init),
-            floatingHosts: floating.compactMap { SocketAddress(host: $0.text ?? "", port: 0)?.host }
+            floatingHosts: floating.compactMap {
+                SocketAddress(host: $0.text ?? "", port: 0)?.host
+            },
+            owner: json["owner"]?.nodeID
         )
     }
 
@@ -42,6 +45,7 @@ extension AddressBook {
     var json: String {
         JSONWriter.objectLine { json in
             json.write(Self.format, "format")
+            if let owner { json.write(owner.number, "owner") }
             json.write(texts: floatingHosts.map { SocketAddress($0, port: 0).hostText }, "floating")
             json.writeList(of: entries, "peers") { entry, json in
                 json.write(entry.id.number, "id")
@@ -55,9 +59,13 @@ extension AddressBook {
 
 extension AddressBook.Entry {
     fileprivate init?(_ json: JSONValue) {
-        guard let id = json["id"]?.number, id <= Term.last.number, let name = json["name"]?.text,
+        guard let id = json["id"]?.nodeID, let name = json["name"]?.text,
             let address = SocketAddress(text: json["address"]?.text ?? "")
         else { return nil }
-        self.init(id: NodeID(id), disk: json["disk"]?.number, name: name, address: address)
+        self.init(id: id, disk: json["disk"]?.number, name: name, address: address)
     }
+}
+
+extension JSONValue {
+    fileprivate var nodeID: NodeID? { number.flatMap { $0 <= Term.last.number ? NodeID($0) : nil } }
 }

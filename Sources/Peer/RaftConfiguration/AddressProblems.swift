@@ -34,6 +34,14 @@ extension PeerAddress {
         return name == "localhost" || name.hasPrefix("localhost.") || name.hasSuffix(".localhost")
     }
 
+    /// Returns whether the host is the given name, also if one of the two lacks the domain.
+    package func hasHostName(_ name: String) -> Bool {
+        let own = host.lowercased().split(separator: ".")
+        let other = name.lowercased().split(separator: ".")
+        let eitherLacksDomain = own.count == 1 || other.count == 1
+        return isName && (own == other || eitherLacksDomain && own.first == other.first)
+    }
+
     /// The reason why no peer can ever be reached at this address.
     ///
     /// It is `nil` if the address may be usable.

@@ -81,7 +81,8 @@ package struct NameResolver {
 
     /// Returns the addresses at which to expect a peer, which may be remembered ones.
     package func addresses(of address: PeerAddress) -> [SocketAddress] {
-        address.literal.map { [$0] } ?? book.addresses(of: "\(address)", found: found(address))
+        let resolved = resolvedAddresses(of: address)
+        return resolved.isEmpty ? book.rememberedAddresses(of: "\(address)") : resolved
     }
 
     /// Returns a function like ``addresses(of:)`` for the peer `own`, which runs on this machine.
@@ -101,12 +102,16 @@ package struct NameResolver {
 
     /// Like ``addresses(of:)``, but without the remembered addresses.
     package func resolvedAddresses(of address: PeerAddress) -> [SocketAddress] {
-        address.literal.map { [$0] } ?? book.usableAddresses(among: found(address))
+        if let literal = address.literal { return [literal] }
+        // This machine may have taken a name that the book still remembers for another one.
+        return address.hasHostName(ThisProcess.hostName ?? "")
+            ? book.withoutFloatingAddresses(found(address))
+            : book.usableAddresses(of: "\(address)", among: found(address))
     }
 
     /// Returns the floating addresses among the results of a name's lookup.
     package func floatingAddresses(of address: PeerAddress) -> [SocketAddress] {
-        found(address).filter { !resolvedAddresses(of: address).contains($0) }
+        found(address).filter { book.floatingHosts.contains($0.host) }
     }
 
     /// Returns why a name has no ``resolvedAddresses(of:)``, or `nil` if it has some.
@@ -114,8 +119,8 @@ package struct NameResolver {
         guard resolvedAddresses(of: address).isEmpty else { return nil }
         switch results[address] {
         case .failure(let error): return error
-        case .success(let floating):
-            return ResolveError(host: address.host, reason: AddressBook.reason(ignoring: floating))
+        case .success(let unusable):
+            return ResolveError(host: address.host, reason: AddressBook.reason(ignoring: unusable))
         case nil: return ResolveError(host: address.host, reason: "the name server does not answer")
         }
     }

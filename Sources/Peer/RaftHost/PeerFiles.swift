@@ -79,7 +79,7 @@ package struct PeerFiles: ~Copyable {
     fileprivate var recordedPeers: [PeerAddress] { record?.addresses(excluding: id) ?? [] }
 
     fileprivate var addressBook: AddressBook {
-        AddressBook(savedAddressBook.entries, floatingHosts: floatingHosts)
+        AddressBook(savedAddressBook.entries, floatingHosts: floatingHosts, owner: id)
     }
 
     /// Returns what the server logs when it starts: the bound addresses, any repairs of the data

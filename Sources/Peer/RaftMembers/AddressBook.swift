@@ -5,10 +5,12 @@ package import RaftAddress
 ///
 /// A lookup is only evidence. It may fail, and it may return the floating address, because
 /// systemd-resolved answers for a machine's own name with all of that machine's addresses. So the
-/// book applies two rules:
+/// book applies three rules:
 ///
 /// 1. A floating address is never a peer's address.
-/// 2. If the lookup leaves no other address, the name stands for the address at which its peer last
+/// 2. A loopback address is not that of a member that is remembered on another machine. A dnsmasq on
+///    db1 serves Debian's `/etc/hosts`, and so tells everybody that db1 is 127.0.1.1.
+/// 3. If the lookup leaves no other address, the name stands for the address at which its peer last
 ///    answered.
 ///
 /// A remembered address never overrides a usable lookup. Otherwise a machine that was replaced
@@ -39,10 +41,16 @@ package struct AddressBook: Hashable, Sendable {
     /// The floating addresses of the cluster's service.
     package var floatingHosts: [SocketAddress.Host]
 
+    /// The peer that keeps this book, which is `nil` if an older version has saved it.
+    package var owner: NodeID?
+
     package private(set) var entries: [Entry] = []
 
     /// Creates a book with those of the entries that may be remembered.
-    package init(_ entries: [Entry] = [], floatingHosts: [SocketAddress.Host] = []) {
+    package init(
+        _ entries: [Entry] = [], floatingHosts: [SocketAddress.Host] = [], owner: NodeID? = nil
+    ) {
+        self.owner = owner
         self.floatingHosts = floatingHosts
         self.entries = entries.filter { mayRemember($0.address) }
     }
@@ -51,23 +59,35 @@ package struct AddressBook: Hashable, Sendable {
 
     /// Returns the addresses for which a name stands, if its lookup has returned `found`.
     package func addresses(of name: String, found: [SocketAddress]) -> [SocketAddress] {
-        let usable = usableAddresses(among: found)
+        let usable = usableAddresses(of: name, among: found)
         return usable.isEmpty ? rememberedAddresses(of: name) : usable
     }
 
-    /// Returns those results of a lookup that can be a peer's address.
-    package func usableAddresses(among found: [SocketAddress]) -> [SocketAddress] {
-        found.filter { !floatingHosts.contains($0.host) }
+    /// Returns those results of a name's lookup that can be the peer's address.
+    package func usableAddresses(of name: String, among found: [SocketAddress]) -> [SocketAddress] {
+        withoutFloatingAddresses(found).filter { !$0.isLoopback || !isOnAnotherMachine(name) }
     }
 
-    /// Explains why a lookup that has returned only these floating addresses counts as failed.
-    package static func reason(ignoring floating: [SocketAddress]) -> String {
-        "the name leads only to the floating address "
-            + floating.map(\.hostText).joined(separator: ", ")
+    package func withoutFloatingAddresses(_ addresses: [SocketAddress]) -> [SocketAddress] {
+        addresses.filter { !floatingHosts.contains($0.host) }
+    }
+
+    private func isOnAnotherMachine(_ name: String) -> Bool {
+        guard let owner else { return false }
+        let ownHosts = entries.filter { $0.id == owner }.map(\.address.host)
+        return entries.contains { $0.name == name && !ownHosts.contains($0.address.host) }
+    }
+
+    /// Explains why a lookup that has returned only these unusable addresses counts as failed.
+    package static func reason(ignoring unusable: [SocketAddress]) -> String {
+        let phrases = unusable.map {
+            "the \($0.isLoopback ? "loopback" : "floating") address \($0.hostText)"
+        }
+        return "the name leads only to \(phrases.joined(separator: " and "))"
     }
 
     package func rememberedAddresses(of name: String) -> [SocketAddress] {
-        usableAddresses(among: entries.filter { $0.name == name }.map(\.address))
+        withoutFloatingAddresses(entries.filter { $0.name == name }.map(\.address))
     }
 
     /// Returns whether an address identifies one machine, even after a reboot.

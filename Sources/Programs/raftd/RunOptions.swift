@@ -187,7 +187,8 @@ extension AddressBook {
     fileprivate init(in directory: String, for service: ServiceOptions) {
         let listed = Environment.inherited[FloatingAddress.witnessVariable]?.split(separator: ",")
         let floating = service.addresses + (listed ?? []).compactMap { FloatingAddress(String($0)) }
-        self.init(AddressBook(in: directory).entries, floatingHosts: floating.map(\.address.host))
+        let saved = AddressBook(in: directory)
+        self.init(saved.entries, floatingHosts: floating.map(\.address.host), owner: saved.owner)
     }
 }
 

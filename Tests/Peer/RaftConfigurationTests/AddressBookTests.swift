@@ -37,6 +37,22 @@ struct AddressBookTests {
     }
 
     @Test(
+        "a loopback answer is a failed lookup only for a member that is known on another machine",
+        arguments: [
+            ("db2:7001", "127.0.1.1", "2001:db8::12"), ("db2:7001", "::1 10.0.1.22", "10.0.1.22"),
+            ("db1:7001", "127.0.1.1", "127.0.1.1"), ("db1:7004", "127.0.1.1", "127.0.1.1"),
+            ("db3:7001", "127.0.1.1", "127.0.1.1"),
+        ])
+    func loopback(_ name: String, found: String, expected: String) {
+        var owned = book
+        owned.owner = NodeID(1)
+        let sameMachine = addresses("10.0.1.11")[0].withPort(7_004)
+        owned.remember(.init(id: NodeID(4), disk: 4, name: "db1:7004", address: sameMachine))
+        let saved = AddressBook(json: Array(owned.json.utf8))
+        #expect(saved.addresses(of: name, found: addresses(found)) == addresses(expected))
+    }
+
+    @Test(
         "an address that does not identify one machine is never remembered",
         arguments: ["127.0.1.1", "::1", "fe80::1%1", "0.0.0.0", "10.0.1.99"])
     func unsuitable(_ host: String) {

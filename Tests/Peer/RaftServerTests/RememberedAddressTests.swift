@@ -61,6 +61,14 @@ struct RememberedAddressTests {
         #expect(destination(of: 2, rig) == Rig.endpoint(9))
     }
 
+    @Test("a name server that answers with 127.0.1.1 does not displace a remembered address")
+    func loopback() {
+        var rig = start(remembering: [Self.entry(2)])
+        rig.take(.resolved(NodeID(2), [SocketAddress(.ipv4(0x7F00_0101), port: 7_001)]))
+        #expect(destination(of: 2, rig) == Rig.endpoint(2))
+        #expect(rig.messages(of: "nameUnknown").joined().contains("loopback address 127.0.1.1"))
+    }
+
     @Test("an address that was remembered for another disk or name is forgotten")
     func outdated() {
         let renamed = AddressBook.Entry(

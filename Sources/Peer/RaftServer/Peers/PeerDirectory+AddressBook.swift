@@ -11,6 +11,7 @@ extension PeerDirectory {
         from book: AddressBook, _ record: MembershipRecord?, ownID: NodeID
     ) {
         self.book = book
+        self.book.owner = ownID
         forgetOutdatedAddresses(record, ownID: ownID)
         for index in entries.indices where entries[index].needsLookup {
             let remembered = self.book.addresses(of: entries[index].address, found: [])

@@ -18,7 +18,7 @@ struct AddressBookSaveState: Hashable, Sendable {
 // Finds the addresses of the peers that are configured by host name, and remembers them.
 extension RaftServer {
     mutating func handleLookup(of id: NodeID, found: [SocketAddress], _ step: inout ServerStep) {
-        let usable = peers.book.usableAddresses(among: found)
+        let usable = peers.book.usableAddresses(of: peers.address(of: id) ?? "", among: found)
         guard !usable.isEmpty || found.isEmpty else {
             return handleFailedLookup(of: id, AddressBook.reason(ignoring: found), &step)
         }

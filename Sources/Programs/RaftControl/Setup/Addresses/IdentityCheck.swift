@@ -147,7 +147,10 @@ struct IdentityCheck {
 
     /// Returns whether this machine's peer could listen under the given name.
     private func mayRunHere(at address: PeerAddress) -> Bool {
-        whereabouts.book.addresses(of: "\(address)", found: whereabouts.resolved[address] ?? [])
+        whereabouts.isHere(address)
+            || whereabouts.book.addresses(
+                of: "\(address)", found: whereabouts.resolved[address] ?? []
+            )
             .contains(where: whereabouts.isLocal)
     }
 
