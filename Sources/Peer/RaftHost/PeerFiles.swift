@@ -63,6 +63,9 @@ package struct PeerFiles: ~Copyable {
         if record != nil { settings.peers = configuration.listedPeers.map(ClusterFile.Peer.init) }
         settings.disk = storage.diskID
         settings.record = record
+        for member in record?.members ?? [] {
+            settings.recordedEndpoints[member.id] = SocketAddress(text: member.address)
+        }
         settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.clusterMemory
         settings.addressBook = savedAddressBook

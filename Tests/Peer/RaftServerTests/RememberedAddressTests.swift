@@ -69,12 +69,10 @@ struct RememberedAddressTests {
         #expect(rig.messages(of: "nameUnknown").joined().contains("loopback address 127.0.1.1"))
     }
 
-    @Test("an address that was remembered for another disk or name is forgotten")
+    @Test("an address that was remembered for another disk is forgotten")
     func outdated() {
-        let renamed = AddressBook.Entry(
-            id: NodeID(3), disk: Rig.disk(3), name: "old:7001", address: Rig.endpoint(3))
-        let rig = start(remembering: [Self.entry(2, disk: 999), renamed])
-        #expect(destination(of: 2, rig) == nil && destination(of: 3, rig) == nil)
+        let rig = start(remembering: [Self.entry(2, disk: 999)])
+        #expect(destination(of: 2, rig) == nil)
         #expect(rig.server.peer.peers.book.entries == [Self.entry(1)])
     }
 

@@ -6,15 +6,15 @@ extension PeerDirectory {
     /// How often the other addresses of a silent member are probed.
     static let addressProbeInterval = Duration.milliseconds(500)
 
-    /// Gives each member the address that `book` remembers, until a lookup finds a usable one.
-    mutating func restoreAddresses(
-        from book: AddressBook, _ record: MembershipRecord?, ownID: NodeID
-    ) {
-        self.book = book
-        self.book.owner = ownID
-        forgetOutdatedAddresses(record, ownID: ownID)
+    /// Gives each member the address that the saved book remembers, until a lookup finds a usable
+    /// one.
+    mutating func restoreAddresses(from settings: ServerSettings) {
+        book = AddressBook(
+            settings.addressBook.entries, floatingHosts: settings.floatingHosts, owner: settings.id)
+        restoreMoves(from: settings)
+        forgetOutdatedAddresses(settings.record, ownID: settings.id)
         for index in entries.indices where entries[index].needsLookup {
-            let remembered = self.book.addresses(of: entries[index].address, found: [])
+            let remembered = book.addresses(of: entries[index].address, found: [])
             entries[index].endpoints = remembered.filter { peer(at: $0) == nil }
             entries[index].usesRememberedAddress = !entries[index].endpoints.isEmpty
             entries[index].isFirstEndpointProven = !entries[index].endpoints.isEmpty
@@ -36,6 +36,7 @@ extension PeerDirectory {
                     id: entry.id, disk: answer.disk, name: entry.address,
                     address: entry.endpoints[0]))
         }
+        rememberMoves(record)
         guard let own else { return }
         book.forgetEntries { $0.id == ownID && ($0.name != own.name || $0.disk != own.disk) }
         if hasAnyAnswered {

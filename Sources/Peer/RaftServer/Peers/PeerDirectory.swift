@@ -213,7 +213,9 @@ struct PeerDirectory: Hashable, Sendable {
         if let old, old.address == address {
             entry = old
         } else if let old {
-            entry.alternateEndpoints = old.endpoints.filter { $0 != endpoint }
+            // If a move is corrected before it has happened, the peer is still at its first address.
+            let earlier = old.outdatedFileEntry == nil ? old.alternateEndpoints.prefix(1) : []
+            entry.alternateEndpoints = (earlier + old.endpoints).filter { $0 != endpoint }
             entry.lastHeardTime = old.lastHeardTime
             entry.disk = old.disk
             let last = old.observedSource ?? old.endpoints.first(where: canReach)
@@ -358,6 +360,7 @@ struct PeerDirectory: Hashable, Sendable {
     ) {
         guard let index = index(of: id) else { return }
         if entries[index].lastHeardTime == nil { isBookOutdated = true }
+        let wasMoving = !entries[index].alternateEndpoints.isEmpty
         if entries[index].needsLookup, canReach(source),
             entries[index].prefer(source, Answer(time: now, disk: disk), isMember: isMember)
         {
@@ -365,6 +368,7 @@ struct PeerDirectory: Hashable, Sendable {
         }
         entries[index].disk = disk
         entries[index].recordContact(from: source, at: now)
+        if wasMoving, entries[index].alternateEndpoints.isEmpty { isBookOutdated = true }
         if isMember { entries[index].postponeLookup(at: now) }
     }
 }

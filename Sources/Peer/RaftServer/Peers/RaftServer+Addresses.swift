@@ -72,7 +72,7 @@ extension RaftServer {
 
     /// Asks the host to save the address book if it has changed.
     ///
-    /// A cluster without host names has nothing to remember, and gets no file.
+    /// A cluster without host names or moves has nothing to remember, and gets no file.
     mutating func saveAddressBookIfNeeded(_ step: inout ServerStep) {
         guard peers.isBookOutdated else { return }
         peers.updateBook(node.record, ownID: node.id, own: ownBookEntry)

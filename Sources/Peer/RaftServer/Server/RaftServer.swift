@@ -145,8 +145,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let record = settings.record {
             peers.rebuildEntries(listed: settings.peers, record, without: settings.id, at: now)
         }
-        let book = AddressBook(settings.addressBook.entries, floatingHosts: settings.floatingHosts)
-        peers.restoreAddresses(from: book, settings.record, ownID: settings.id)
+        peers.restoreAddresses(from: settings)
         addressBookSave = AddressBookSaveState(settings)
         membersPolicy = MembersPolicy(for: node, at: now)
         recordExchange = MembershipRecordExchange(at: now)

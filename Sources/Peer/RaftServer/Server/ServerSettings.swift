@@ -34,6 +34,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// The saved addresses at which the members have last answered.
     package var addressBook = AddressBook()
 
+    /// The addresses of those members that `record` lists with an IP address instead of a name.
+    package var recordedEndpoints: [NodeID: SocketAddress] = [:]
+
     /// The floating addresses of the service, which lookups may return but no peer listens at.
     package var floatingHosts: [SocketAddress.Host] = []
 
