@@ -103,7 +103,7 @@ let package = Package(
             "Service/RaftStoreHTTP", "Raft", "RaftHTTP", "RaftJSON", "RaftServer", "RaftService",
             "RaftStore"),
         module(
-            "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftCommandLine",
+            "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftHost", "RaftJSON",
             "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftStore",
             "RaftStoreHTTP", "RaftWire"),
@@ -145,7 +145,7 @@ let package = Package(
             "RaftStorage"),
         program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
         program(
-            "Programs/raftd", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftConfiguration", "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftMembers",
             "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftWire"),
         program(

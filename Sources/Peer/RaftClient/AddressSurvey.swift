@@ -19,15 +19,21 @@ package struct AddressSurvey {
 
     package init() {}
 
+    package static func randomSequence() -> UInt64 { .random(in: 1..<1 << 52) }
+
     /// Asks at the addresses until each has reacted, or until the timeout has passed.
     ///
+    /// A caller that has to recognize the requests chooses their `sequence` number.
+    ///
     /// - Throws: `SystemError` if a socket fails.
-    package init(of addresses: [SocketAddress], cluster: String, timeout: Duration)
+    package init(
+        of addresses: [SocketAddress], cluster: String, timeout: Duration,
+        sequence: UInt64 = randomSequence()
+    )
         throws(SystemError)
     {
         let codec = DatagramCodec(cluster: cluster)
         let deadline = Instant.now + timeout
-        let sequence = UInt64.random(in: 1..<1 << 52)
         guard
             let request = try? codec.encode(
                 .query(.state, sequence: sequence), maximumBytes: Query.state.datagramBytes)

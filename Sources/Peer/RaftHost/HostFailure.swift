@@ -12,6 +12,10 @@ package enum HostFailure: Error, CustomStringConvertible {
     case keys(ConfigurationError)
     /// The host name that the peer should listen on cannot be resolved on this machine.
     case unknownAddress(ResolveError)
+    /// Another machine answers with the same data directory.
+    case copiedDisk(directory: String, cluster: String, original: SocketAddress)
+    /// The machine has no address from which to ask whether an original runs at the given one.
+    case noNetwork(formerAddress: SocketAddress)
 
     /// Runs a closure that makes system calls, and wraps any error that it throws in a
     /// `HostFailure`.
@@ -24,8 +28,8 @@ package enum HostFailure: Error, CustomStringConvertible {
     package var exitStatus: ExitStatus {
         switch self {
         case .storage(let error): error.exitStatus
-        case .keys: .badConfiguration
-        case .system, .unknownAddress: .systemCallFailed
+        case .keys, .copiedDisk: .badConfiguration
+        case .system, .unknownAddress, .noNetwork: .systemCallFailed
         }
     }
 
@@ -43,6 +47,14 @@ package enum HostFailure: Error, CustomStringConvertible {
         case .system(let error): "\(error)"
         case .unknownAddress(let error):
             "cannot listen at \(error); give an address of this machine with --listen"
+        case .copiedDisk(let directory, let cluster, let original):
+            "\(directory) is a copy of the data of the peer that still runs at \(original); run "
+                + "raftctl leave \(cluster) here, and move that directory elsewhere. If this machine "
+                + "is to replace that one, switch the original off for good, and then run here: "
+                + "systemctl start raftd@\(cluster)"
+        case .noNetwork(let address):
+            "this machine has no network address yet, so it cannot ask whether it is a clone of "
+                + "\(address.hostText); bring up its network"
         }
     }
 }

@@ -81,7 +81,7 @@ package struct PeerFiles: ~Copyable {
     /// The cluster file may omit some of these members.
     fileprivate var recordedPeers: [PeerAddress] { record?.addresses(excluding: id) ?? [] }
 
-    fileprivate var addressBook: AddressBook {
+    package var addressBook: AddressBook {
         AddressBook(savedAddressBook.entries, floatingHosts: floatingHosts, owner: id)
     }
 

@@ -35,7 +35,9 @@ struct RestartBackoff {
 
     private static func awaitsNetwork(_ error: any Error) -> Bool {
         switch error {
-        case HostFailure.unknownAddress, is CopiedDiskError: true
+        case HostFailure.unknownAddress, HostFailure.noNetwork: true
+        // systemd restarts a copy only if the user has cleared `RestartPreventExitStatus=`.
+        case HostFailure.copiedDisk: true
         case HostFailure.system(let error): error.call == "bind"
         case let error as ResourceError: error.mayBeTransient
         case let error as PeerIdentificationError: error.exitStatus == .systemCallFailed

@@ -110,7 +110,6 @@ func runOrCheckPeer(_ run: RunOptions, _ arguments: ParsedArguments, _ format: L
         try printReportAndExit(
             preflight.report, appending: preflight.appendix, arguments: arguments)
     }
-    try run.checkThatOriginalIsSilent()
     let (options, resources) = try run.prepareResources()
     ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, options, holding: resources))
 }

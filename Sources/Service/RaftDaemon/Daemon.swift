@@ -18,7 +18,7 @@ internal import RaftStore
 /// an earlier run may still exist:
 ///
 /// 1. Lock the data directory, and read the saved state.
-/// 2. Bind the peer's sockets.
+/// 2. Ask whether this machine is a clone, and bind the peer's sockets.
 /// 3. Remove any floating addresses and stop any systemd units that this machine has without a
 ///    lease, and run the `--cleanup` command.
 /// 4. Start the guard, a separate process that runs the user's service and stops it before the
@@ -86,6 +86,8 @@ package struct Daemon: ~Copyable {
         guard let ownPeer = configuration.peer(id) else {
             preconditionFailure("peer \(id) is one of the configured ones")
         }
+        let cloneWatch = try CloneWatch(
+            files, listedAt: ownPeer.address, directory: options.directory)
         // If an earlier `raftd` was killed, its guard keeps the port until it has told the other
         // peers about that death.
         guard
@@ -93,6 +95,7 @@ package struct Daemon: ~Copyable {
                 files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }
+        try cloneWatch.checkThatPeerMayVote(in: configuration, at: binding.listenAddresses)
         FailedStartMarker(in: options.directory).remove()
         let environment = Environment.childProcessEnvironment(of: ownPeer, in: configuration)
         // The cleanup must come after the bind, because the service of an earlier run may be
@@ -148,7 +151,7 @@ package struct Daemon: ~Copyable {
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat,
                 copyPath: options.logCopyPath),
-            storeDriver: storeDriver, networkWatch: network)
+            storeDriver: storeDriver, networkWatch: network, cloneWatch: cloneWatch)
         host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,
             units: options.guardOptions.units, cleanup: options.guardOptions.cleanup,

@@ -71,6 +71,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var listingJobs = BackgroundJobs<KeyListingJob, ServiceInput> { $0.run() }
     var settingsReader = SettingsReader()
     var networkWatch = NetworkInterfaceWatch()
+    var cloneWatch: CloneWatch?
     var serviceWatch = ServiceStartabilityWatch()
     var bootAndShutdownWatch = BootAndShutdownWatch()
     var watchdog = SystemdWatchdog()
@@ -93,11 +94,16 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         peerIO.watch(listingJobs.descriptor)
         peerIO.watch(settingsReader.descriptor)
         peerIO.watch(networkWatch.descriptor)
+        cloneWatch?.watchDescriptors(with: &peerIO)
         try peerIO.wait(until: waitDeadline)
+        // A new address must be noticed before the first datagram that has arrived there is read.
+        try cloneWatch?.advance(after: peerIO)
     }
 
     mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
-        try peerIO.nextNetworkInput()
+        let input = try peerIO.nextNetworkInput()
+        guard case .datagram(let datagram)? = input else { return input }
+        return try cloneWatch?.admits(datagram) == false ? nil : input
     }
 
     mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
@@ -183,6 +189,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         var inputs = storeDriver.openIfNeeded(for: actions.guardOrders, at: now)
         inputs += guardDriver.send(actions.guardOrders, sparing: hook.process)
         inputs += peerIO.perform(actions.peer).map(ServiceInput.peer)
+        if let book = actions.peer.addressBook { cloneWatch?.search.book = book }
         if let job = actions.listingJob, let result = listingJobs.start(job) {
             inputs.append(result)
         }
