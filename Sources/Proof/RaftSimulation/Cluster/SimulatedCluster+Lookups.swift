@@ -41,6 +41,7 @@ extension SimulatedCluster {
         let floating = floatingHosts.isEmpty ? [] : [SimulatedAddresses.floating]
         switch network.addresses.nameServer {
         case .down: return nil
+        case .loopback: return [SocketAddress(.ipv4(0x7F00_0101), port: current[0].port)]
         case .cluttered: return floating + [SimulatedAddresses.unused] + current
         case .working: break
         }

@@ -110,6 +110,10 @@ extension SimulatedCluster {
         server.isPaused = disk.isPaused
         server.memory = disk.memory
         server.addressBook = disk.addressBook
+        for member in server.record?.members ?? [] {
+            server.recordedEndpoints[member.id] = SimulatedAddresses.endpoint(
+                parsing: member.address)
+        }
         server.floatingHosts = floatingHosts
         server.promiseDuration = disk.promiseDuration
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil

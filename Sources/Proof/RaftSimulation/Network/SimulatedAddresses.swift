@@ -21,6 +21,8 @@ struct SimulatedAddresses: Sendable {
     enum NameServerState {
         case working
         case down
+        /// Each answer is 127.0.1.1, which a dnsmasq takes from Debian's `/etc/hosts`.
+        case loopback
         /// Each answer begins with addresses at which the peer does not listen.
         case cluttered
     }

@@ -10,19 +10,22 @@ extension SimulatedOperator {
     /// Checks that a cluster with host names comes back from a power cut of all machines, although
     /// the name server is down or gives misleading answers.
     ///
-    /// In the first case, the peers depend on their address books. In the second, they have lost
-    /// those books, and have to try every address of each other.
+    /// If no answer is right, the peers depend on their address books. With cluttered answers, they
+    /// have lost those books, and have to try every address of each other.
     mutating func verifyClusterOutlivesNameServer() {
         guard hasNoViolations, settings.usesNames, settings.timingFitsLatency else { return }
         healAllPeers()
         cluster.run(for: Self.timeToLearnAddresses)
-        let isDown = generator.oneIn(2)
+        let states: [SimulatedAddresses.NameServerState] = [.down, .loopback, .cluttered]
+        let state = states.randomElement(using: &generator) ?? .down
         cluster.record(
-            .custom(.trial, "cuts the power, and the name server \(isDown ? "fails" : "misleads")"))
-        cluster.network.addresses.nameServer = isDown ? .down : .cluttered
+            .custom(
+                .trial,
+                "cuts the power, and the name server \(state == .down ? "fails" : "misleads")"))
+        cluster.network.addresses.nameServer = state
         for index in peers.indices {
             cluster.crashPeer(index, .host)
-            if !isDown { cluster.peers[index].disk.addressBook = AddressBook() }
+            if state == .cluttered { cluster.peers[index].disk.addressBook = AddressBook() }
         }
         healAllPeers()
         verifyPeersKnowEachOther()

@@ -166,4 +166,23 @@ extension StoryTests {
         try settle(on: moved)
         #expect(world.starts == 1)
     }
+
+    @Test(
+        "a peer that restarts before another's move still forms a majority with it",
+        arguments: [false, true])
+    func restartBeforeMove(isAnnouncedToLeader: Bool) throws {
+        try begin(three)
+        let first = try #require(world.leader)
+        let mover = follower
+        let other = try #require(world.running.first { $0 !== first && $0 !== mover })
+        let moved = three.merging([mover.id: 13]) { $1 }
+        for machine in isAnnouncedToLeader ? [other, first] : [other] {
+            world.reload(machine, with: moved)
+        }
+        world.run(for: .seconds(2))
+        world.crash(other)
+        world.start(other)
+        world.crash(first)
+        #expect(world.run { mover.isWorking || other.isWorking })
+    }
 }
