@@ -80,7 +80,7 @@ struct OriginalSearchTests {
                 search.endQuery(withoutOriginalAt: [address(3)])
                 mustAsk = asks
             }
-            #expect(search.beginQuery() == (mustAsk ? [address(3)] : nil), "step \(index)")
+            #expect(search.beginQuery(at: .zero) == (mustAsk ? [address(3)] : nil), "step \(index)")
         }
     }
 
@@ -88,5 +88,19 @@ struct OriginalSearchTests {
     func otherName() {
         #expect(boot().isOpen)
         #expect(!boot(as: "127.0.0.1:7001").isOpen)
+    }
+
+    @Test("a peer that hears nobody asks once a second for a minute, and still admits nobody")
+    func repeats() {
+        var search = boot()
+        search.updateMachineAddresses([address(4, port: 0)])
+        var times: [Int] = []
+        for tenths in 0..<1_000
+        where search.beginQuery(at: .zero + .milliseconds(tenths * 100)) != nil {
+            times.append(tenths)
+            search.endQuery(withoutOriginalAt: [address(3)])
+        }
+        #expect(times == (0..<60).map { $0 * 10 })
+        #expect(search.admitsPeer(at: address(1)) == false)
     }
 }

@@ -46,10 +46,13 @@ class DNSHost(Host):
         self.write("/etc/resolv.conf", f"nameserver {self.router}\n")
 
     def set_address(self, address):
-        if not self.awaits_lease:
+        if self.awaits_lease:
+            self.ip("link", "set", "eth0", "up")
+        else:
             super().set_address(address)
 
     def get_lease(self):
+        wait(lambda: "state UP" in self.enter("ip", "link", "show", "eth0").stdout, "the link is up")
         self.awaits_lease = False
         self.set_address(self.address)
 
@@ -278,7 +281,7 @@ def refuse_a_clone_that_gets_its_address_late(site):
     clone.type("systemctl start raftd@web", status=1)
     is_refused(clone)
 
-    # With an address but no working link, the clone can only ask once it hears another peer.
+    # A switch may block the link for a while after the machine has its address.
     with unplugged(clone):
         clone.type("systemctl start raftd@web")
     site.serve_names(db3=clone.address)

@@ -94,7 +94,8 @@ struct CloneWatch {
     }
 
     private mutating func startQueryIfDue() throws(HostFailure) {
-        guard let addresses = search.beginQuery(), let outcome = jobs.start(addresses) else {
+        guard let addresses = search.beginQuery(at: .now), let outcome = jobs.start(addresses)
+        else {
             return
         }
         try finishQuery(outcome)

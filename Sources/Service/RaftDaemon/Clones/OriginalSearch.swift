@@ -19,6 +19,12 @@ struct OriginalSearch {
         case peerHeard
     }
 
+    /// How often to ask after the start or a new address, while no peer is heard.
+    ///
+    /// A switch that runs the spanning tree protocol may block a new link for 50 s.
+    private static let attemptLimit = 60
+    private static let attemptInterval = Duration.seconds(1)
+
     /// The addresses at which an original has not been ruled out.
     private(set) var formerAddresses: [SocketAddress] = []
 
@@ -29,7 +35,9 @@ struct OriginalSearch {
     private let name: String
     private var machineAddresses: [SocketAddress]
     private var ruledOut: [SocketAddress] = []
-    private var dueQuery: Trigger?
+    private var attemptsLeft = attemptLimit
+    private var nextAttemptTime = Instant.zero
+    private var isLastQueryDue = false
     private var runningQuery: Trigger?
 
     /// Creates the search for the peer that the cluster file lists under `name`.
@@ -47,6 +55,12 @@ struct OriginalSearch {
     /// Whether the machine has an address from which it could reach another machine.
     var hasNetwork: Bool { machineAddresses.contains(where: book.mayRemember) }
 
+    /// When to ask again, unless another peer is heard first.
+    var deadline: Instant? {
+        let mayAsk = !formerAddresses.isEmpty && runningQuery == nil && attemptsLeft > 0
+        return mayAsk && hasNetwork ? nextAttemptTime : nil
+    }
+
     /// Makes a query due if the machine has gained an address.
     mutating func updateMachineAddresses(_ addresses: [SocketAddress]) {
         let hasGained = addresses.contains {
@@ -55,7 +69,9 @@ struct OriginalSearch {
         machineAddresses = addresses
         guard hasGained else { return }
         updateFormerAddresses()
-        dueQuery = dueQuery ?? .newAddress
+        isLastQueryDue = false
+        attemptsLeft = Self.attemptLimit
+        nextAttemptTime = .zero
     }
 
     /// Returns whether to accept a datagram of another peer, and makes the last query due if not.
@@ -63,16 +79,23 @@ struct OriginalSearch {
         guard !formerAddresses.isEmpty, !source.isLocal(among: machineAddresses) else {
             return true
         }
-        if runningQuery != .peerHeard { dueQuery = .peerHeard }
+        if runningQuery != .peerHeard { isLastQueryDue = true }
         return false
     }
 
     /// Returns the addresses at which to ask now, or `nil` if no query is due.
-    mutating func beginQuery() -> [SocketAddress]? {
-        guard runningQuery == nil, let trigger = dueQuery.take(), !formerAddresses.isEmpty else {
+    mutating func beginQuery(at now: Instant) -> [SocketAddress]? {
+        guard runningQuery == nil, !formerAddresses.isEmpty else { return nil }
+        if isLastQueryDue {
+            isLastQueryDue = false
+            runningQuery = .peerHeard
+        } else if let deadline, now >= deadline {
+            attemptsLeft -= 1
+            nextAttemptTime = now + Self.attemptInterval
+            runningQuery = .newAddress
+        } else {
             return nil
         }
-        runningQuery = trigger
         return formerAddresses
     }
 

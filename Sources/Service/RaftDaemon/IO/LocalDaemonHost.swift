@@ -86,7 +86,8 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         waitDeadline = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
-            .orEarlier(settingsReader.deadline).orEarlier(watchdog.deadline)
+            .orEarlier(settingsReader.deadline).orEarlier(watchdog.deadline).orEarlier(
+                cloneWatch?.search.deadline)
         peerIO.clearWatchedDescriptors()
         peerIO.watch(signals.descriptor)
         peerIO.watch(guardDriver.descriptor)
