@@ -90,6 +90,11 @@ package struct AddressBook: Hashable, Sendable {
         withoutFloatingAddresses(entries.filter { $0.name == name }.map(\.address))
     }
 
+    /// Returns the IP address at which a member is expected until it answers under its new name.
+    package func addressBeforeMove(of id: NodeID) -> SocketAddress? {
+        entries.first { $0.id == id && $0.name == "\($0.address)" }?.address
+    }
+
     /// Returns whether an address identifies one machine, even after a reboot.
     ///
     /// For example, every copy of a Debian machine has 127.0.1.1.

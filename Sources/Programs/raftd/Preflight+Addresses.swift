@@ -3,6 +3,7 @@ import RaftHost
 import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon
+import RaftMembers
 import RaftResources
 
 /// Checks whether the peers can reach each other at their addresses, and whether this peer can bind
@@ -34,7 +35,9 @@ extension Preflight {
 
     private mutating func checkName(of peer: ClusterConfiguration.Peer, _ resolver: NameResolver) {
         let subject = "peer \(peer.id)"
-        switch (lookUp(peer.address).first, resolver.failure(of: peer.address)) {
+        let expected =
+            lookUp(peer.address).first ?? runOptions.addressBook.addressBeforeMove(of: peer.id)
+        switch (expected, resolver.failure(of: peer.address)) {
         case (let address?, nil): report.add(.good, "\(subject): \(peer.address) is \(address)")
         case (let address?, let failure?):
             report.add(

@@ -355,7 +355,8 @@ def move_to_another_address(site):
 
 def announce_a_move_in_advance(site):
     moved = site.second
-    said = site.first.type(f"raftctl update web --move {moved.address}=10.0.1.32")
+    site.first.type(f"raftctl update web --move {moved.address}=typo")
+    said = site.first.type("raftctl update web --move typo=10.0.1.32")
     check("Nothing has moved" in said and "twice" not in said, said)
     site.first.type("systemctl restart raftd@web")
     with unplugged(site.third):
