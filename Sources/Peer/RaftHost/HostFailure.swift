@@ -48,9 +48,10 @@ package enum HostFailure: Error, CustomStringConvertible {
         case .unknownAddress(let error):
             "cannot listen at \(error); give an address of this machine with --listen"
         case .copiedDisk(let directory, let cluster, let original):
-            "\(directory) is a copy of the data of the peer that still runs at \(original); run "
-                + "raftctl leave \(cluster) here, and move that directory elsewhere. If this machine "
-                + "is to replace that one, switch the original off for good, and then run here: "
+            "\(directory) is a copy of the data of the peer that still runs at \(original). To "
+                + "clear this machine, run raftctl leave \(cluster), move that directory elsewhere, "
+                + "and run raftctl leave \(cluster) --undo. If this machine is to replace the "
+                + "original, switch that one off for good, and then run here: "
                 + "systemctl start raftd@\(cluster)"
         case .noNetwork(let address):
             "this machine has no network address yet, so it cannot ask whether it is a clone of "
