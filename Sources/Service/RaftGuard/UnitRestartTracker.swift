@@ -34,7 +34,7 @@ struct UnitRestartTracker: Hashable, Sendable {
 
     /// How long the unit must stay active before its count of consecutive crashes is reset.
     ///
-    /// A service that is a plain command has the same limit.
+    /// A service that is a plain command needs the same time.
     static let stableRunDuration = Duration.seconds(60)
 
     /// The shortest `RestartSec=` that counts as a long delay.

@@ -11,14 +11,15 @@ package import RaftWire
 ///   `unpreferredUntil`.
 /// - The *streak* of consecutive failures grows. Clients see a streak as a crash loop.
 ///
-/// The two delays double with each failure, and are reset by a run that lasts a minute. The streak
-/// ends when a run lasts twice as long as the last failed run. That required length is called the
-/// *probation*.
+/// The two delays double with each failure, and are reset by a run that lasts a minute, as is the
+/// streak. Clients stop seeing the streak earlier, once a run has lasted twice as long as the last
+/// failed run. That required length is called the *probation*.
 ///
 /// Suppose that the service crashes twice on peer 1 under `--on-exit restart`, each time after 4 s.
 /// It restarts after 100 ms, and then after 200 ms. `exits`, `health.failedRuns` and the streak are
 /// now 2, so clients see a crash loop until the third run has lasted 8 s. Under `--on-exit resign`,
 /// peer 1 hands over after the first crash, and the second one enters the history of its successor.
+/// A unit that systemd restarts stays until the guard's `UnitRestartTracker` gives up.
 ///
 /// Nothing here is saved to disk. `RecentRuns` tells the next leaders where the work has failed.
 package struct RunHistory: Hashable, Sendable {
