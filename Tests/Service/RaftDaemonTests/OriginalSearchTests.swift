@@ -7,7 +7,9 @@ import Testing
 
 @Suite("When a peer asks whether it is a clone")
 struct OriginalSearchTests {
-    /// An event, and what must follow from it. A number stands for the address 10.0.0.N.
+    /// An event, and what must follow from it.
+    ///
+    /// A number stands for the address 10.0.0.N.
     enum Step {
         case has([UInt32], asks: Bool)
         case hears(UInt32, admits: Bool, asks: Bool)

@@ -1,7 +1,8 @@
 internal import Raft
 
-// The cluster file can announce a member's move days before it happens. The member is accepted at its
-// old address until it has answered at the new one, and the `AddressBook` carries that over a restart.
+// The cluster file can announce a member's move days before it happens. The member is accepted at
+// its old address until it has answered at the new one, and the `AddressBook` carries that over a
+// restart.
 //
 // Suppose that the file of peer 2 moves peer 3 from 10.0.1.13 to 10.0.1.23. The book of peer 2 then
 // says 10.0.1.13, so after a reboot the two peers can still elect a leader. As soon as peer 3 answers
