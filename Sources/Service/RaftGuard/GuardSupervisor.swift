@@ -106,11 +106,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         case releaseAddress
         /// Perform an action on the systemd units in the guard's place.
         case unit(UnitAction)
-        /// Report to the rest of `raftd` that a systemd unit of the failed guard is still running
-        /// its `ExecStop=`.
-        case reportDeactivating
-        /// Report ``GuardReport/workMayRemain`` to the rest of `raftd`, in the guard's place.
-        case reportWorkMayRemain
+        /// Send a report to the rest of `raftd`, in the failed guard's place.
+        case report(GuardReport)
         /// Report to the rest of `raftd` that the guard and the service are both gone.
         case reportGone
         /// Report to the rest of `raftd` that no guard can be started, for the given reason.
@@ -169,9 +166,9 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .unit(let event):
             let wasSparing = units.areOnlySparedUnitsLeft
             if units.handle(event, at: now) == .gone {
-                return (units.mayHaveLeftWork ? [.reportWorkMayRemain] : []) + [.killLeftovers]
+                return (units.mayHaveLeftWork ? [.report(.workMayRemain)] : []) + [.killLeftovers]
             }
-            return units.areOnlySparedUnitsLeft && !wasSparing ? [.reportDeactivating] : []
+            return units.areOnlySparedUnitsLeft && !wasSparing ? [.report(.deactivating)] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return forwardOrder(order, at: now)
         case .report(let report):

@@ -37,7 +37,7 @@ struct UnitKillTests {
         _ = supervisor.handle(.guardLost, at: .zero)
         _ = supervisor.handle(.unit(stopped), at: .zero)
         let killed = UnitEvent.killed(isEmpty: true, mayHaveLeftWork: true)
-        #expect(supervisor.handle(.unit(killed), at: .zero).first == .reportWorkMayRemain)
+        #expect(supervisor.handle(.unit(killed), at: .zero).first == .report(.workMayRemain))
         #expect(GuardReport(line: GuardReport.workMayRemain.line[...]) == .workMayRemain)
     }
 

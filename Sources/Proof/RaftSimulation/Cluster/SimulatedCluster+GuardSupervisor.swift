@@ -56,8 +56,7 @@ extension SimulatedCluster {
                 case .releaseAddress: removeAddress(at: index)
                 case .unit(let action):
                     inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
-                case .reportDeactivating: updates.append(.guardReport(.deactivating))
-                case .reportWorkMayRemain: updates.append(.guardReport(.workMayRemain))
+                case .report(let report): updates.append(.guardReport(report))
                 case .reportGone: updates.append(.guardGone)
                 case .reportStartFailure(let reason): updates.append(.guardFailed(reason))
                 }

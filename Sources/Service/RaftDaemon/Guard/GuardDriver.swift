@@ -160,8 +160,7 @@ struct GuardDriver: ~Copyable {
                 case .releaseAddress: resources.addresses?.release()
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
-                case .reportDeactivating: serverInputs.append(.guardReport(.deactivating))
-                case .reportWorkMayRemain: serverInputs.append(.guardReport(.workMayRemain))
+                case .report(let report): serverInputs.append(.guardReport(report))
                 case .reportGone: serverInputs.append(.guardGone)
                 case .reportStartFailure(let reason): serverInputs.append(.guardFailed(reason))
                 }
