@@ -256,6 +256,10 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           No majority saves entries, so the store takes no changes.
         suspicionLifted (info)
           The peer hears the suspected leader again. Fields: leader.
+        systemdAnswers (info)
+          After systemdSilent, systemd answers again.
+        systemdSilent (warning)
+          systemd has not answered for 10 s, so no unit can start or stop. Fields: command.
         termAdvanced (debug)
           The peer has learned of a later term. Fields: term, other.
         termLedTwice (error)
@@ -312,6 +316,6 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         givesWay
           drained, deaf, priority
         commandEnded
-          itself, lease, ordered, check, address, shutdown
+          itself, lease, ordered, check, address, shutdown, systemd
         """#),
 ]

@@ -89,7 +89,7 @@ extension Guard {
         case .command: return actions.append(.spawn(.command, term))
         case .units:
             units.hasHealthCheck = plan.check != nil
-            actions += units.start(in: term, at: now).map(GuardAction.unit)
+            actions += units.start(in: term).map(GuardAction.unit)
         case .nothing: updateRun { $0.exit = .status(0) }
         }
         handleTaskStart(.command, startedAs: 0, at: now, &actions)
@@ -213,8 +213,7 @@ extension Guard {
             // A unit that is allowed to finish its `ExecStop=` never reaches the longest interval,
             // so it is not reported as lingering. A hand-over therefore waits for the unit as long
             // as the lease holds.
-            let nextInterval = min(
-                interval * 2, units.areOnlySparedUnitsLeft ? longest / 2 : longest)
+            let nextInterval = min(interval * 2, units.awaitsStopCommand ? longest / 2 : longest)
             phase = .killing(
                 run, because: reason, nextKill: now + nextInterval, interval: nextInterval)
             actions.append(.killAll)

@@ -137,7 +137,7 @@ extension Guard {
     ///
     /// If no cleanup has to run, the run is finished immediately.
     mutating func handleAllDescendantsExited(at now: Instant, _ actions: inout [GuardAction]) {
-        guard units.isIdle else { return }
+        guard units.haveEnded else { return }
         let run: ServiceRun
         let reason: CommandEnd.RunEndReason
         switch phase {

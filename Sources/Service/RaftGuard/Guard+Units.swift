@@ -3,14 +3,13 @@ internal import Raft
 /// The part of the guard that manages a service which consists of systemd units instead of a
 /// command.
 extension Guard {
-    /// Performs the actions that are due for the systemd units.
-    ///
-    /// If systemd has not accepted their start in time, the start counts as failed.
+    /// Performs the actions that are due for the systemd units, and reports when a silence of
+    /// systemd begins or ends.
     mutating func advanceUnits(at now: Instant, _ actions: inout [GuardAction]) {
-        if units.isStartOverdue(at: now) {
-            handleUnitEvent(.refused("systemd does not answer"), at: now, &actions)
-        }
         actions += units.advance(at: now).map(GuardAction.unit)
+        guard units.isSystemdSilent != hasReportedSilence else { return }
+        hasReportedSilence = units.isSystemdSilent
+        actions.append(.report(.systemd(isSilent: hasReportedSilence)))
     }
 
     /// How long the guard holds back its last will while a systemd unit finishes its `ExecStop=`.
@@ -67,14 +66,18 @@ extension Guard {
                 run, schedule, because: end.reason, killAt: now + plan.plannedGrace, at: now,
                 &actions
             )
-        case (.gone?, .terminating(var run, let reason, _)):
+        case (.abandoned?, .running(var run, _)):
+            run.endCause = "has no process, and systemd does not answer"
+            beginKillingService(run, because: .silentSystemd, at: now, &actions)
+        case (.gone?, .terminating(var run, let reason, _)),
+            (.abandoned?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)
             beginKillingService(run, because: reason, at: now, &actions)
         case (.gone?, .killing(let run, let reason, _, _))
         where units.hasCutStopShort && !run.endCause.isEmpty:
             updateRun { $0.addKillToCause(of: reason) }
             actions.append(.killAll)
-        case (.gone?, _):
+        case (.gone?, _), (.abandoned?, _):
             updateRun { $0.exit = $0.exit ?? .signal(9) }
             actions.append(.killAll)
         case (nil, _), (.active?, _), (.activating?, _), (.restarted?, _), (.ended?, _): break

@@ -55,6 +55,8 @@ package struct Guard: Hashable, Sendable {
     /// `raftd` sets this with ``GuardOrder/keepFullGracePeriod(_:)``.
     var keepsFullGracePeriod = false
     var units = UnitController()
+    /// Whether the guard has last told `raftd` that systemd is silent.
+    var hasReportedSilence = false
     /// The deadline for repeating the last will, which tells the other peers that `raftd` has died.
     ///
     /// The guard may have to send the last will while the service is still running. It then sends
@@ -277,7 +279,7 @@ package struct Guard: Hashable, Sendable {
         case .checkMachine(let isOn): setMachineChecksEnabled(isOn, at: now, &actions)
         case .keepFullGracePeriod(let isOn): setKeepsFullGracePeriod(isOn)
         case .pause(let isPaused):
-            units.setPaused(isPaused, at: now)
+            units.setPaused(isPaused)
             restartHealthChecks(at: now)
         case .lastWill(let lastWill): self.lastWill = lastWill
         case .quit:

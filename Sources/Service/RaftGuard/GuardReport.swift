@@ -24,6 +24,12 @@ package enum GuardReport: Hashable, Sendable {
     /// This report precedes `ended`.
     case workMayRemain
 
+    /// systemd has not answered for 10 s, or answers again.
+    ///
+    /// If a run ends during the silence, the silence lasts until systemd has stopped the units.
+    /// `raftd` must not order another start before that.
+    case systemd(isSilent: Bool)
+
     /// This machine has gained, renewed or released the floating addresses.
     ///
     /// The guard sends this report after every renewal.
@@ -79,6 +85,7 @@ extension GuardReport: GuardMessage {
         case .ready: "ready"
         case .deactivating: "deactivating"
         case .workMayRemain: "work-may-remain"
+        case .systemd(let isSilent): isSilent ? "systemd-silent" : "systemd-answers"
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
@@ -112,6 +119,8 @@ extension GuardReport: GuardMessage {
         case "ready": return .ready
         case "deactivating": return .deactivating
         case "work-may-remain": return .workMayRemain
+        case "systemd-silent": return .systemd(isSilent: true)
+        case "systemd-answers": return .systemd(isSilent: false)
         case "activating": return words.readUInt64().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)

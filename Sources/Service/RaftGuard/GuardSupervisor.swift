@@ -53,7 +53,11 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// has failed since a guard was last ready.
     private var lastStartError: String?
     /// The controller that kills any systemd units that a failed guard has left running.
+    ///
+    /// If systemd is silent, the controller may still be killing after the next guard has started.
     private var units = UnitController()
+    /// Whether the current guard has last reported that systemd is silent.
+    private var hasGuardReportedSilence = false
 
     /// An event that `raftd` passes to ``GuardSupervisor/handle(_:at:)``.
     package enum Input: Hashable, Sendable {
@@ -145,17 +149,19 @@ package struct GuardSupervisor: Hashable, Sendable {
             switch phase {
             case .absent(let until): until
             case .present(let watchdog): watchdog.deadline
-            case .killingLeftovers(let next, _): next.orEarlier(units.deadline)
+            case .killingLeftovers(let next, _): next
             case .finished: nil
             }
         guard !hasShutDown else { return nil }
-        return next?.orEarlier(shutdownDeadline) ?? shutdownDeadline
+        return [next, units.deadline, shutdownDeadline].compactMap(\.self).min()
     }
 
     /// Handles one input, and returns the actions to perform, in order.
     package mutating func handle(_ input: Input, at now: Instant) -> [Action] {
-        let actions = actions(for: input, at: now)
-        return actions + units.advance(at: now).map(Action.unit)
+        let wasSilent = units.isSystemdSilent
+        let actions = actions(for: input, at: now) + units.advance(at: now).map(Action.unit)
+        guard units.isSystemdSilent != wasSilent else { return actions }
+        return actions + [.report(.systemd(isSilent: !wasSilent))]
     }
 
     /// The action that removes the floating addresses, or an empty list if the service has none.
@@ -182,7 +188,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             defer { lastStartError = reason }
             return reason == lastStartError ? [] : [.reportStartFailure(reason)]
         case .leftoversGone:
-            guard case .killingLeftovers = phase, units.isIdle else { return [] }
+            guard case .killingLeftovers = phase, units.haveEnded else { return [] }
             // The guard may have renewed the addresses while it was being killed.
             guard shutdownDeadline == nil else {
                 return addressReleaseActions + finishShutdown(at: now)
@@ -201,6 +207,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             lastStartError = nil
             pendingCleanupTerm = nil
         case .ended, .cannotStart: pendingCleanupTerm = nil
+        case .systemd(let isSilent): hasGuardReportedSilence = isSilent
         case .started, .cleaning, .cannotEnd, .lingers, .suspended, .checked, .cleanupFailed,
             .cleanupRetryEnded, .activating, .deactivating, .address, .crashed, .workMayRemain:
             break
@@ -262,6 +269,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         phase = .killingLeftovers(nextKill: now + interval, interval: interval)
         if shutdownDeadline != nil { shutdownDeadline = now + Self.leftoversTimeout }
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
+        if hasGuardReportedSilence { units.inheritSilence(at: now) }
+        hasGuardReportedSilence = false
         return [.killGuard] + kill + addressReleaseActions + [.killLeftovers]
     }
 

@@ -52,12 +52,14 @@ package struct CommandEnd: Hashable, Sendable {
         case address
         /// systemd stopped the service because the machine is shutting down.
         case shutdown
+        /// systemd does not answer, and the units have no process.
+        case silentSystemd = "systemd"
     }
 
     /// How the service's main process ended.
     ///
     /// The value is `nil` if the service was never started, for example because its lease was about
-    /// to expire.
+    /// to expire, or if a silent systemd has not said how it ended.
     package let exit: ProcessEnd?
 
     package let reason: RunEndReason
@@ -145,7 +147,7 @@ extension CommandEnd {
         return switch reason {
         case .lease: "was \(end) (lease not renewed)"
         case .check: "was \(end) (its check failed)"
-        case .itself, .ordered, .address, .shutdown: "was \(end)"
+        case .itself, .ordered, .address, .shutdown, .silentSystemd: "was \(end)"
         }
     }
 
@@ -157,7 +159,7 @@ extension CommandEnd {
         case .itself where isInBackground:
             "\(text) and left processes running, which were killed: start it so that it stays in the "
                 + "foreground"
-        case .itself, .address, .shutdown: text
+        case .itself, .address, .shutdown, .silentSystemd: text
         case .lease: "\(text) (\(signal) sent: lease not renewed)"
         case .ordered: "\(text) (\(signal) sent)"
         case .check: "\(text) (\(signal) sent: its check failed)"

@@ -19,11 +19,14 @@ package import Raft
 ///
 /// So the controller repeats the kill every 2 ms. The units count as gone only when systemd has
 /// reported them inactive after the gate was shut, and a later kill has found no process.
+///
+/// If systemd is silent for 10 s while the units have no work, the controller *abandons* them. The
+/// service may then move to another peer, but the kills go on until the units are gone.
 package struct UnitController: Hashable, Sendable {
     private enum Phase: Hashable {
         case idle
-        /// The start has been requested, and systemd must accept it by `limit`.
-        case starting(limit: Instant)
+        /// The start has been requested, and systemd has not replied yet.
+        case starting
         case running
         /// A unit has ended by itself, and the guard is about to stop the other units.
         case failed
@@ -51,6 +54,10 @@ package struct UnitController: Hashable, Sendable {
         /// All processes of the units have exited, and systemd cannot start the units again because
         /// their gate files have been removed.
         case gone
+        /// systemd does not answer, and the units have no work.
+        ///
+        /// No `gone` follows this change.
+        case abandoned
     }
 
     private var phase = Phase.idle
@@ -91,6 +98,8 @@ package struct UnitController: Hashable, Sendable {
     /// controller.
     private var isFinishing = false
     private var stalledStopDetector = StalledStopDetector()
+    private var silence = SystemdSilence()
+    private var areAbandoned = false
     /// The id of the first unit's main process.
     ///
     /// The value is `nil` unless all units are active.
@@ -111,9 +120,6 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
     private(set) var isPaused = false
-
-    /// How long systemd may take to accept a start.
-    static let startTimeout = Duration.seconds(10)
 
     /// The time from the end of one kill of the units' processes to the next kill.
     ///
@@ -144,7 +150,18 @@ package struct UnitController: Hashable, Sendable {
     /// Units that another program has started may still be running.
     package var isIdle: Bool { phase == .idle }
 
+    /// Whether the units no longer keep another peer from starting the service.
+    var haveEnded: Bool { isIdle || areAbandoned }
+
     var areActive: Bool { mainProcess != nil }
+
+    /// Whether systemd has been silent for 10 s, or has yet to stop the units that were abandoned.
+    var isSystemdSilent: Bool { silence.hasTimedOut || areAbandoned }
+
+    /// Whether the end of the units waits for an `ExecStop=` that a kill cannot replace.
+    ///
+    /// A silent systemd cannot say which units are left, so any spared unit counts then.
+    var awaitsStopCommand: Bool { areOnlySparedUnitsLeft || hasSparedUnit && silence.hasBegun }
 
     /// When ``advance(at:)`` has to be called next.
     ///
@@ -152,14 +169,16 @@ package struct UnitController: Hashable, Sendable {
     package var deadline: Instant? {
         let phaseDeadline: Instant? =
             switch phase {
-            case .starting(let instant), .killing(let instant, _): instant
-            case .idle, .running, .failed, .stopping: nil
+            case .killing(let next, _): next
+            case .idle, .starting, .running, .failed, .stopping: nil
             }
-        return [phaseDeadline, reconnectTime, nextPollTime, nextInspection].compactMap(\.self).min()
+        return [phaseDeadline, reconnectTime, nextPollTime, nextInspection, silence.nextSearch]
+            .compactMap(\.self).min()
     }
 
-    package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
-        phase = .starting(limit: now + Self.startTimeout)
+    package mutating func start(in term: Term) -> [UnitAction] {
+        phase = .starting
+        areAbandoned = false
         nextRequest = .start
         return [.openGate(term)]
     }
@@ -180,10 +199,10 @@ package struct UnitController: Hashable, Sendable {
     /// Begins or ends a pause (`raftctl pause`).
     ///
     /// When the pause ends, the units are started again if the service should be running.
-    mutating func setPaused(_ isPaused: Bool, at now: Instant) {
+    mutating func setPaused(_ isPaused: Bool) {
         self.isPaused = isPaused
         guard !isPaused, !isIdle, !isEnding else { return }
-        phase = .starting(limit: now + Self.startTimeout)
+        phase = .starting
         nextRequest = .start
     }
 
@@ -210,10 +229,8 @@ package struct UnitController: Hashable, Sendable {
         }
     }
 
-    /// Returns whether systemd has failed to accept the start of the units in time.
-    package func isStartOverdue(at now: Instant) -> Bool {
-        if case .starting(let limit) = phase { now >= limit } else { false }
-    }
+    /// Continues a silence of systemd that a failed guard has reported.
+    mutating func inheritSilence(at now: Instant) { silence = .timedOut(at: now) }
 
     /// Returns the requests, kills and inspections that are due.
     ///
@@ -244,8 +261,10 @@ package struct UnitController: Hashable, Sendable {
         if isPaused, nextRequest == .start { nextRequest = .queryStatus }
         if pendingRequest == nil, reconnectTime == nil, let request = nextRequest.take() {
             pendingRequest = request
+            silence.recordRequest(at: now)
             actions.append(.sendRequest(request))
         }
+        if silence.beginSearchIfDue(at: now) { actions.append(.searchForWork) }
         return actions
     }
 
@@ -282,11 +301,11 @@ extension UnitController {
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
             pendingRequest = nil
             reconnectTime = now + Self.reconnectDelay
-            if case .starting = phase { nextRequest = .start }
+            if phase == .starting { nextRequest = .start }
             if isEnding { nextRequest = .stop(resets: resetsFailedState) }
             queueStatusRequest(at: now)
         case .refused(let reason):
-            guard case .starting = phase else { break }
+            guard phase == .starting else { break }
             return markFailed(
                 CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
         case .killed(let isEmpty, let mayHaveLeftWork):
@@ -298,8 +317,11 @@ extension UnitController {
             guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
             phase = .idle
             isFinishing = true
-            return .gone
+            return areAbandoned ? nil : .gone
+        case .searched(let mayHaveWork):
+            if !mayHaveWork, !haveEnded { return handleAbsenceOfWork(at: now) }
         case .replied(let units, let isShuttingDown):
+            silence.recordReply()
             hasSparedUnit = units.contains { $0.isSpared && $0.state != .inactive }
             switch pendingRequest.take() {
             // If a pause has ended since this request was sent, a start is queued and the reply is
@@ -313,6 +335,22 @@ extension UnitController {
             }
         }
         return nil
+    }
+
+    /// Handles units that have no work while systemd is silent, and abandons them after the timeout.
+    ///
+    /// During a pause, the operator may have stopped the units, and the service must not move.
+    private mutating func handleAbsenceOfWork(at now: Instant) -> StateChange? {
+        guard silence.hasTimedOut, !isPaused else {
+            return mainProcess.take() == nil ? nil : .activating
+        }
+        areAbandoned = true
+        if case .killing = phase { return .abandoned }
+        // The units have ended by themselves, and the operator should see how.
+        if phase == .running { resetsFailedState = false }
+        _ = stop()
+        phase = .killing(next: now, areInactive: false)
+        return .abandoned
     }
 
     /// Handles the status of units that are being stopped, and moves on to the final kill once all
@@ -338,7 +376,7 @@ extension UnitController {
     private mutating func handleStatusWhileRunning(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> StateChange? {
-        if case .starting = phase {
+        if phase == .starting {
             phase = .running
             restartTrackers = units.map { _ in UnitRestartTracker(hasHealthCheck: hasHealthCheck) }
         }

@@ -26,6 +26,12 @@ package enum UnitAction: Hashable, Sendable {
     /// If so, the caller replies with ``UnitEvent/changed``.
     case inspectControlGroups
 
+    /// Find out without systemd whether the units have any work, inside their control groups or
+    /// outside.
+    ///
+    /// The caller replies with ``UnitEvent/searched(mayHaveWork:)``.
+    case searchForWork
+
     /// Send a request to systemd, without waiting for the reply.
     case sendRequest(UnitRequest)
 
@@ -76,6 +82,11 @@ package enum UnitEvent: Hashable, Sendable {
     /// `mayHaveLeftWork` is true if a unit had work outside its control group, and that work is not
     /// known to have ended.
     case killed(isEmpty: Bool, mayHaveLeftWork: Bool = false)
+
+    /// ``UnitAction/searchForWork`` has been carried out.
+    ///
+    /// `mayHaveWork` is false if all control groups are empty, and no work can be outside them.
+    case searched(mayHaveWork: Bool)
 }
 
 /// The state of a unit, as systemd reports it.
@@ -158,7 +169,7 @@ package struct UnitStatus: Hashable, Sendable {
     package var hadDaemon = false
 
     /// Whether the unit's control group has to be polled, because this status can change without a
-    /// D-Bus signal from systemd.
+    /// D-Bus signal, or while systemd is silent.
     package var needsInspection = false
 
     package init(_ name: String, _ state: UnitRunState, hasJob: Bool = false) {

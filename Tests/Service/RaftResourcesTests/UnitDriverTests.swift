@@ -41,7 +41,8 @@ struct UnitDriverTests {
         }
 
         _ = rig.driver.perform(.shutGate)
-        #expect(try files() == ["app.service.env", "app.service.outside"])
+        #expect(
+            try files() == ["app.service.env", "app.service.outside", "app.service.unconfined"])
         #expect(try UnitRig.makeDriver().wereAbandoned)
         try rig.status()
         _ = rig.driver.perform(.finish)
@@ -88,7 +89,7 @@ struct UnitDriverTests {
             (detached, [FakeMachine.vanished], .other, true), (detached, [], .empty, true),
             (detached + ["SubState": "start"], daemon, .other, true),
             (detached + UnitRig.inactive, [], nil, false),
-            (UnitRig.stopCommand, daemon, nil, true), ([:], daemon, nil, false),
+            (UnitRig.stopCommand, daemon, nil, true), ([:], daemon, nil, true),
         ]
         for (settings, processes, summary, needsInspection) in cases {
             let rig = try UnitRig(settings, processes: processes)

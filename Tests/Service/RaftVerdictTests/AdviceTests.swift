@@ -41,6 +41,16 @@ struct AdviceTests {
         }
     }
 
+    @Test("a silent systemd is named in the place of the start that it has made fail")
+    func silentSystemd() throws {
+        var blocked = CommandReport(state: .cannotStart, timeInState: .zero, reason: "silence")
+        blocked.isSystemdSilent = true
+        for (index, severity) in [(0, Finding.Severity.outage), (2, .warning)] {
+            let causes = try servingView { $0[index].command = blocked }.verdict.findings.rootCauses
+            #expect(causes.map(\.code) == [.systemdSilent] && causes[0].severity == severity)
+        }
+    }
+
     @Test("if the leader's reply omits the unit, a peer with the same service names it")
     func unitName() throws {
         for (digest, name) in [("same", "nginx"), ("other", "demo")] {

@@ -92,7 +92,7 @@ private let pinnedStrings: [Strings] = [
     Strings(HealthCheckScope.self, ["leader", "all"]),
     Strings(
         CommandEnd.RunEndReason.self,
-        ["itself", "lease", "ordered", "check", "address", "shutdown"]),
+        ["itself", "lease", "ordered", "check", "address", "shutdown", "systemd"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
     Strings(DockerCommand.Subcommand.self, ["run", "create", "start", "update", "up"]),
@@ -182,7 +182,7 @@ private let pinnedStrings: [Strings] = [
             "pathCut",
             "clusterExists", "memberHeard", "waitsToJoin", "removed", "membersChanging",
             "needsRestart", "otherLayout", "serviceDiffers", "noVote", "catchingUp", "networkUnfit",
-            "passedOverForLinks", "passedOverForRestart",
+            "systemdSilent", "passedOverForLinks", "passedOverForRestart",
             "checkFails", "cannotStart", "failedBefore", "mayNotStart", "hookFailed", "unchecked",
             "interrupted", "successorsDrained", "drained", "noSpare", "storeFilling", "sharedHost",
             "notReady", "pathsUntried", "lastUpgrade", "mixedBootstrap", "mixedStandbys",

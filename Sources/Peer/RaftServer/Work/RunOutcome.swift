@@ -19,6 +19,8 @@ package enum RunOutcome: Hashable, Sendable {
     case lostAddress
     /// systemd has stopped the service, because the machine is shutting down.
     case machineShutDown
+    /// The units have no process, and systemd does not answer. The next start fails for that reason.
+    case lostSystemd
 
     /// The work has obeyed an order to stop.
     case stopped
@@ -53,6 +55,7 @@ package enum RunOutcome: Hashable, Sendable {
         case .restartedBySystemd: .init([.exit, .failedRun], downtime: nil, then: .carryOn)
         case .lostAddress: .init([.failedRun], downtime: .failed, then: .handOver)
         case .machineShutDown: .init([.disqualification], downtime: .stopped, then: .handOver)
+        case .lostSystemd: .init([], downtime: .failed, then: .carryOn)
 
         case .stopped: .init([], downtime: .stopped, then: .carryOn)
         case .failedWhileStopping: .init([.failedRun], downtime: .failed, then: .carryOn)

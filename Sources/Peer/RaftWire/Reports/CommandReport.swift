@@ -138,6 +138,9 @@ package struct CommandReport: Hashable, Sendable {
     /// It is false if the service has no health check.
     package var isUnchecked = false
 
+    /// Whether systemd has not answered for 10 s on the peer's machine.
+    package var isSystemdSilent = false
+
     package var unitWarnings: Set<UnitWarning> = []
 
     /// The name of a systemd unit that can start the service without the leader lease.
@@ -232,6 +235,7 @@ extension CommandReport: WireObject {
         cleanupFailure = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
+        isSystemdSilent = try fields.flagIfPresent("systemdSilent")
         for warning in UnitWarning.allCases where try fields.flagIfPresent(warning.wireKey) {
             unitWarnings.insert(warning)
         }
@@ -267,6 +271,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(cleanupFailure, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
+        fields.writeIfSet(isSystemdSilent, "systemdSilent")
         for warning in UnitWarning.allCases {
             fields.writeIfSet(unitWarnings.contains(warning), warning.wireKey)
         }

@@ -16,7 +16,7 @@ package struct ServiceHealth: Hashable, Sendable {
         case stuck
         /// The health check that runs on every peer (`--check-on all`) is failing.
         case check
-        /// The program or unit is missing.
+        /// The program or unit is missing, or systemd does not answer.
         ///
         /// The peer notices when that has been repaired.
         case program

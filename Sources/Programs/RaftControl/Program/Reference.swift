@@ -104,6 +104,8 @@ extension Raftctl {
             doubt
               In command: something that a unit lacks on this machine, although an earlier command
               or another unit might still provide it.
+            systemdSilent
+              In command: true if systemd has not answered for 10 s.
             strayFloatingIP
               In command: true if another program has given this machine a floating address.
             mayEscape

@@ -141,6 +141,7 @@ extension CommandReport {
         if let waitingStandby { json.write(waitingStandby.rawValue, "standby") }
         if let cleanupFailure { json.write(cleanupFailure, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
+        if isSystemdSilent { json.write(true, "systemdSilent") }
         if isUnchecked { json.write(true, "unchecked") }
         for warning in UnitWarning.allCases where unitWarnings.contains(warning) {
             json.write(true, warning.jsonKey)

@@ -147,6 +147,7 @@ extension CommandReport {
             return problem == .obstructed
                 ? "\(word): \(problemDescription)" : problemDescription
         }
+        if isSystemdSilent { return "\(word), but systemd does not answer" }
         let showsDuration = standby != nil || state == .running
         return showsDuration ? "\(word) for \(timeInState.inWords)" : word
     }

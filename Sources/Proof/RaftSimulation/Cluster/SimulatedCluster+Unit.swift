@@ -2,7 +2,8 @@ internal import Raft
 internal import RaftGuard
 
 // The simulated systemd starts a unit only while its gate is open, and answers requests after a
-// delay. Killing the unit goes through the kernel, and takes effect at once.
+// delay. Killing the unit goes through the kernel, and takes effect at once, even while
+// systemd is silent.
 extension SimulatedCluster {
     /// Performs an action on the systemd unit for the guard process or the daemon, and returns the
     /// events that result immediately.
@@ -10,6 +11,9 @@ extension SimulatedCluster {
         switch action {
         case .openGate(let term): peers[index].unit.gate = term
         case .shutGate: peers[index].unit.gate = nil
+        case .kill where peers[index].unit.isSpared:
+            peers[index].unit.gate = nil
+            return [.killed(isEmpty: true)]
         case .kill:
             let isEmpty = !peers[index].unit.hasProcesses
             killUnit(at: index)
@@ -18,7 +22,7 @@ extension SimulatedCluster {
             let incarnation = peers[index].incarnation
             let guardProcess = peers[index].guardProcess?.incarnation
             let connection = peers[index].unit.connections
-            schedule(after: randomSystemdDelay()) { cluster in
+            scheduleSystemdStep(at: index, after: randomSystemdDelay()) { cluster in
                 let current = cluster.peers[index]
                 let isSameProcess =
                     byGuard
@@ -32,7 +36,10 @@ extension SimulatedCluster {
                 cluster.sendUnitEvent(
                     cluster.handleUnitRequest(request, at: index), at: index, toGuard: byGuard)
             }
-        case .inspectControlGroups: break
+        case .inspectControlGroups:
+            let unit = peers[index].unit
+            if unit.state == .active, !unit.hasProcesses { return [.changed] }
+        case .searchForWork: return [.searched(mayHaveWork: peers[index].unit.hasProcesses)]
         case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
         case .finish: peers[index].unit.connections.ofPeer += 1
         }
@@ -66,7 +73,7 @@ extension SimulatedCluster {
                     cluster.endUnitProcesses(at: index)
                 }
                 let job = cluster.peers[index].unit.job
-                cluster.schedule(after: 3_000_000) {
+                cluster.scheduleSystemdStep(at: index, after: 3_000_000) {
                     if $0.peers[index].unit.job == job { $0.endUnitProcesses(at: index) }
                 }
                 cluster.waitForUnitProcessesToEnd(at: index)
@@ -89,7 +96,7 @@ extension SimulatedCluster {
         for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
         let job = peers[index].unit.job
-        schedule(after: duration.microseconds + randomSystemdDelay()) {
+        scheduleSystemdStep(at: index, after: duration.microseconds + randomSystemdDelay()) {
             if $0.peers[index].unit.job == job { step(&$0) }
         }
     }
@@ -98,7 +105,7 @@ extension SimulatedCluster {
     private mutating func waitForUnitProcessesToEnd(at index: Int) {
         guard peers[index].unit.hasProcesses else { return setUnitState(.inactive, at: index) }
         let job = peers[index].unit.job
-        schedule(after: 5_000) {
+        scheduleSystemdStep(at: index, after: 5_000) {
             if $0.peers[index].unit.job == job { $0.waitForUnitProcessesToEnd(at: index) }
         }
     }
@@ -141,7 +148,7 @@ extension SimulatedCluster {
         }
     }
 
-    private mutating func crashUnit(at index: Int) {
+    mutating func crashUnit(at index: Int) {
         endServiceRun(at: index)
         endUnit(with: .signal(9), at: index)
     }
@@ -150,8 +157,17 @@ extension SimulatedCluster {
     mutating func endUnit(with exit: ProcessEnd, at index: Int) {
         endUnitProcesses(at: index)
         peers[index].unit.exit = exit
+        let job = peers[index].unit.job
+        performSystemdStep(at: index) {
+            if $0.peers[index].unit.job == job { $0.handleUnitExit(at: index) }
+        }
+    }
+
+    private mutating func handleUnitExit(at index: Int) {
         let restart = settings.unitRestart
-        guard restart.restarts(after: exit) else { return setUnitState(.inactive, at: index) }
+        guard restart.restarts(after: peers[index].unit.exit) else {
+            return setUnitState(.inactive, at: index)
+        }
         // A long delay that began amid the faults would outlast the time allowed for healing.
         setUnitState(.awaitingRestart, at: index, for: isFaulty ? .zero : restart.delay) {
             cluster in
@@ -163,14 +179,14 @@ extension SimulatedCluster {
     private mutating func killUnit(at index: Int) {
         endServiceRun(at: index)
         peers[index].unit.gate = nil
-        if peers[index].unit.state == .active {
+        if peers[index].unit.state == .active, peers[index].unit.hasProcesses {
             crashUnit(at: index)
         } else {
             endUnitProcesses(at: index)
         }
     }
 
-    private mutating func endUnitProcesses(at index: Int) {
+    mutating func endUnitProcesses(at index: Int) {
         guard peers[index].unit.hasProcesses else { return }
         peers[index].unit.hasProcesses = false
         record(.commandEnded, at: index)
@@ -186,6 +202,7 @@ extension SimulatedCluster {
         endUnitProcesses(at: index)
         peers[index].unit.gate = nil
         peers[index].unit.state = .inactive
+        peers[index].unit.deferredSteps = nil
         peers[index].unit.job += 1
     }
 
@@ -194,7 +211,7 @@ extension SimulatedCluster {
     func hasWorkingService(_ index: Int) -> Bool {
         switch guardPlan.service {
         case .command: peers[index].command?.isWorking == true
-        case .units: peers[index].unit.state == .active
+        case .units: peers[index].unit.state == .active && peers[index].unit.hasProcesses
         case .nothing: peers[index].address != nil
         }
     }

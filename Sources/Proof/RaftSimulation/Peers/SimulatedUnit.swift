@@ -23,6 +23,14 @@ struct SimulatedUnit: Sendable {
     /// Whether the unit's processes ignore SIGTERM, even in a run without faults.
     var ignoresStop = false
 
+    /// Whether the unit's work runs in a container, which a kill does not end.
+    var isSpared = false
+
+    /// What systemd will do when it wakes up, or `nil` unless it is silent.
+    var deferredSteps: [SimulatedCluster.Action]?
+
+    var isSystemdSilent: Bool { deferredSteps != nil }
+
     /// The number of systemd's current job for the unit.
     ///
     /// Scheduled steps that belong to an earlier job are dropped.
@@ -41,6 +49,8 @@ struct SimulatedUnit: Sendable {
         status.restartDelay = restart.delay
         status.restartsOnlyAfterFailure = restart.policy == .onFailure
         status.exit = exit
+        status.isSpared = isSpared
+        status.needsInspection = state != .inactive
         status.failure =
             switch exit {
             case .status(0): nil

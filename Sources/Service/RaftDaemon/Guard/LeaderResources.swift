@@ -62,7 +62,8 @@ package struct LeaderResources {
             if now < killTime, signals.hasStopSignal() { return }
             var actions = now >= killTime ? controller.kill(at: now) : []
             for event in events + units.receiveEvents() { _ = controller.handle(event, at: now) }
-            actions += controller.advance(at: now)
+            // This peer has not watched the units run, so no search could show that they have ended.
+            actions += controller.advance(at: now).filter { $0 != .searchForWork }
             events = actions.flatMap(units.perform)
             guard events.isEmpty, !controller.isIdle else { continue }
             let next = (now + .milliseconds(50)).orEarlier(controller.deadline)

@@ -65,6 +65,12 @@ struct ControlGroup {
             && !containsOnlyContainerClient(main: nil, ignoring: nil)
     }
 
+    /// Returns whether a container's client runs here, or a process of the unit runs in another
+    /// group, where `main` is the unit's main process.
+    func showsWorkOutside(main: ProcessID?) -> Bool {
+        containsContainerClient || hasChildOutside || main.map(excludes) == true
+    }
+
     /// Whether a process of this group has a child in another group, as after `su` or `systemd-run
     /// --scope`.
     var hasChildOutside: Bool {

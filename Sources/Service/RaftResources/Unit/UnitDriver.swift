@@ -39,6 +39,9 @@ package final class UnitDriver {
     /// The array is empty unless the driver is monitoring running units.
     private var observations: [UnitObservation] = []
 
+    /// What has been seen of each unit's work outside its control group during the current run.
+    private var watches: [OutsideWorkWatch]
+
     /// What has been seen of each unit's stop.
     ///
     /// The array is empty until a stop begins.
@@ -61,6 +64,7 @@ package final class UnitDriver {
         gates = units.map { UnitGate($0.name, cluster: cluster) }
         groups = units.map { ControlGroup(path: $0.controlGroup) }
         initialSettings = units.map(\.settings)
+        watches = units.map { _ in OutsideWorkWatch() }
         variables = "RAFT_CLUSTER=\(cluster.quotedForEnvironmentFile)\nRAFT_ID=\(id)\n"
     }
 
@@ -102,10 +106,11 @@ package final class UnitDriver {
         case .shutGate: _ = shutGates()
         case .kill: return [kill()]
         case .inspectControlGroups:
-            let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
-            return hasChanged ? [.changed] : []
+            watchForWorkOutside()
+            return zip(observations, groups).contains { $0.isOutdated(by: $1) } ? [.changed] : []
+        case .searchForWork: return [searchForWork()]
         // The start itself follows the replies, in `processReplies()`.
-        case .sendRequest(.start): return send(FailedSockets(units: units).queries)
+        case .sendRequest(.start): return send(UnitRequest.callsBeforeStart(of: units))
         case .sendRequest(let request): return send(request.calls(about: units))
         case .finish:
             disconnect()
@@ -115,9 +120,11 @@ package final class UnitDriver {
             hasOpenedGates = false
             observations = []
             evidence = []
+            watches = gates.map { _ in OutsideWorkWatch() }
             for gate in gates {
                 try? FileUtilities.remove(gate.environmentPath)
                 try? FileUtilities.remove(gate.outsideWorkMarkerPath)
+                try? FileUtilities.remove(gate.unconfinedMarkerPath)
             }
         }
         return []
@@ -149,8 +156,7 @@ package final class UnitDriver {
         var evidence = UnitEndEvidence()
         evidence.mayFinishStopCommands = marker?.isEmpty == true && observation?.isStarting != true
         evidence.hasWorkOutside =
-            needsStopCommand || group.containsContainerClient || group.hasChildOutside
-            || observation?.mainProcess.map(group.excludes) == true
+            needsStopCommand || group.showsWorkOutside(main: observation?.mainProcess)
         if evidence.hasWorkOutside { try? FileUtilities.write("", to: gate.outsideWorkMarkerPath) }
         return evidence
     }
@@ -197,6 +203,39 @@ package final class UnitDriver {
 
     /// The processes in the units' control groups, excluding those in subgroups.
     package var processes: [ProcessID] { groups.flatMap(\.processes) }
+}
+
+// What can be found out about the units' work while systemd does not answer.
+extension UnitDriver {
+    private func searchForWork() -> UnitEvent {
+        groups = groups.map(\.relocated)
+        watchForWorkOutside()
+        let markers = gates.flatMap {
+            [$0.doNotKillMarkerPath, $0.outsideWorkMarkerPath, $0.unconfinedMarkerPath]
+        }
+        let mayHaveWorkOutside =
+            watches.contains(where: \.mayHaveWorkOutside)
+            || markers.contains(where: FileUtilities.exists)
+        return .searched(mayHaveWork: mayHaveWorkOutside || !groups.allSatisfy(\.isEmpty))
+    }
+
+    /// Updates the watches and their marker files.
+    ///
+    /// `settings` returns the reply to a call, if systemd has just sent the units' settings.
+    private func watchForWorkOutside(settings: ((BusCall) -> BusValue)? = nil) {
+        for (index, gate) in gates.enumerated() {
+            let wasUnconfined = watches[index].mayHaveWorkOutside
+            if let settings {
+                watches[index].recordSettings { settings(.getProperty($0, of: gate.unit)) }
+            }
+            let observation = observations.isEmpty ? nil : observations[index]
+            watches[index].inspect(groups[index], of: observation)
+            guard watches[index].mayHaveWorkOutside != wasUnconfined else { continue }
+            try? wasUnconfined
+                ? FileUtilities.remove(gate.unconfinedMarkerPath)
+                : FileUtilities.write("", to: gate.unconfinedMarkerPath)
+        }
+    }
 }
 
 // Requests to systemd, and the handling of its replies.
@@ -269,6 +308,11 @@ extension UnitDriver {
             exchanges.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }
         if exchanges.first?.0 == .listFailedSockets {
+            watchForWorkOutside(settings: replyValue)
+            // The gate would stop only the units themselves, and not a mount that they require.
+            guard gates.allSatisfy({ FileUtilities.exists($0.path) }) else {
+                return send(UnitRequest.queryStatus.calls(about: units))
+            }
             let repairs = FailedSockets(units: units).repairs(given: replyValue)
             return send(repairs + UnitRequest.start.calls(about: units))
         }
@@ -294,6 +338,7 @@ extension UnitDriver {
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
+        if isWatching { watchForWorkOutside(settings: replyValue) }
         updateDoNotKillMarkers(states, isWatching: isWatching)
         for index in evidence.indices where !isWatching {
             let unit = gates[index].unit

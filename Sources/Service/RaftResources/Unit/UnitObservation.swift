@@ -51,12 +51,21 @@ struct UnitObservation {
     var isStarting: Bool { unitState.activeState == "activating" }
 
     /// Whether the processes in the unit's control group have to be inspected.
+    var needsInspection: Bool { !unitState.hasEnded }
+
+    /// Returns whether `group` shows that this observation is out of date.
+    func isOutdated(by group: ControlGroup) -> Bool {
+        inspect(group) != contents || hasLostAllProcesses(in: group)
+    }
+
+    /// Returns whether a unit that needs a process to be active has none left.
     ///
-    /// That is needed if the unit's daemon could die without systemd noticing, or if the unit could
-    /// be running a container.
-    var needsInspection: Bool {
-        guard !unitState.hasEnded else { return false }
-        return remainsAfterExit || hasStopCommand
+    /// systemd signals that too, unless it has stopped answering.
+    private func hasLostAllProcesses(in group: ControlGroup) -> Bool {
+        guard ["active", "reloading"].contains(unitState.activeState), !remainsAfterExit else {
+            return false
+        }
+        return group.isEmpty && (mainProcess?.state ?? .ended) == .ended
     }
 
     func inspect(_ group: ControlGroup) -> ControlGroupContents {

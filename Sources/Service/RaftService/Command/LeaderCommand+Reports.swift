@@ -43,6 +43,7 @@ extension LeaderCommand {
         case .suspended(let process): updateSuspendedProcess(process, &step)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
+        case .systemd(let isSilent): updateSystemdStatus(isSilent: isSilent, &step)
         case .workMayRemain:
             keepLeaseInUse()
             step.log(.commandMayRemain(settings.name))

@@ -33,6 +33,7 @@ extension LeaderCommand {
         case .check: return run.isStopping ? .failedWhileStopping : .failedCheck
         case .address: return run.isStopping ? .failedWhileStopping : .lostAddress
         case .shutdown: return .machineShutDown
+        case .silentSystemd: return .lostSystemd
         case .ordered: return isAtLeaseEnd ? .stoppedAtLeaseEnd : .stopped
         case .lease: return hasUsedLease ? .lostLease : .missedStart
         }
@@ -100,7 +101,10 @@ extension LeaderCommand {
         }
         loggedStartFailure = failure
         enterPhase(.cannotStart(failure), at: step.now)
-        return reaction(under: exitPolicy(after: .failedStart), status: 127, at: step.now)
+        // After an exit, nothing would kill the units when systemd wakes up. A leader that cannot
+        // start the service hands over under any policy.
+        let policy = failure == .silentSystemd ? .restart : exitPolicy(after: .failedStart)
+        return reaction(under: policy, status: 127, at: step.now)
     }
 
     /// Records and logs the crash of a unit that systemd restarts by itself.
@@ -119,7 +123,8 @@ extension LeaderCommand {
         after outcome: RunOutcome, to peer: inout RaftServer<Machine>, at now: Instant
     ) {
         guard let run, let cause = outcome.consequences.downtime else { return }
-        let end = min(now, run.leaseUntil)
+        // The wait for a silent systemd began when the units were found empty.
+        let end = min(outcome == .lostSystemd ? phaseStartTime : now, run.leaseUntil)
         peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: run.firstFailedCheck))
     }
 

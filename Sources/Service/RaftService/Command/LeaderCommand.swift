@@ -96,6 +96,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// The latest findings about the service's program and systemd units on this machine.
     var inspection = ServiceInspection()
     var startDoubts = StartDoubtTracker()
+    /// Whether the guard has reported that systemd does not answer.
+    var isSystemdSilent = false
     /// Whether the operator has paused this peer's management of the service with `raftctl pause`.
     var isPaused = false
     /// Whether the service's units were active when the last run began to end.
@@ -288,6 +290,9 @@ extension LeaderCommand {
         case .starting: return nil
         case .cannotStart(let failure):
             return handleStartFailure(failure, in: node.durable.term, &step)
+        case .ready where isStartBlockedBySystemd:
+            return handleStartFailure(.silentSystemd, in: node.durable.term, &step)
+        case .ready where isSystemdSilent: return nil
         case .ready:
             guard failedCleanup?.hasFinishedAttempt(for: .serviceStart(node.durable.term)) != false
             else {
@@ -387,6 +392,7 @@ extension LeaderCommand {
         report.hasCheckTimedOut = hasCheckTimedOut
         interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
+        report.isSystemdSilent = isSystemdSilent
         report.unit = settings.unit
         switch phase {
         case .idle:

@@ -80,6 +80,17 @@ extension LogLine {
                 + "waits until the lease has expired. Check that the service has ended here")
     }
 
+    static func systemdSilent(_ name: String) -> LogLine {
+        LogLine(
+            .warning, "systemdSilent", [.text("command", name)],
+            "systemd does not answer, so \(name) cannot be started or stopped here. If systemd "
+                + "is not just reloading, reboot this machine")
+    }
+
+    static var systemdAnswers: LogLine {
+        LogLine(.info, "systemdAnswers", [], "systemd answers again")
+    }
+
     static func commandSuspended(_ name: String, _ process: UInt32) -> LogLine {
         LogLine(
             .warning, "commandStopped", [.text("command", name), .number("pid", UInt64(process))],

@@ -44,10 +44,26 @@ package struct ServiceInspection: Hashable, Sendable {
 }
 
 extension LeaderCommand {
-    /// The reason why this peer could not start the service, according to the last inspection.
+    /// The reason why this peer could not start the service.
     ///
     /// It is `nil` if there is no known reason, or if the service is running here anyway.
-    var startBlocker: String? { run == nil ? inspection.startBlocker : nil }
+    var startBlocker: String? {
+        guard run == nil else { return nil }
+        return isStartBlockedBySystemd ? "\(StartFailure.silentSystemd)" : inspection.startBlocker
+    }
+
+    /// Whether a start would fail because systemd is silent.
+    ///
+    /// A paused peer starts nothing anyway, and must not hand the service over.
+    var isStartBlockedBySystemd: Bool { isSystemdSilent && !isPaused }
+
+    /// Records and logs that systemd has fallen silent, or answers again.
+    mutating func updateSystemdStatus(isSilent: Bool, _ step: inout ServiceStep) {
+        guard isSilent != isSystemdSilent else { return }
+        isSystemdSilent = isSilent
+        step.log(isSilent ? .systemdSilent(settings.name) : .systemdAnswers)
+        if !isSilent, phase == .cannotStart(.silentSystemd) { forgetFailedStart(at: step.now) }
+    }
 
     /// Stores the findings of a new inspection, and logs when the service's start becomes blocked
     /// or unblocked.
@@ -60,12 +76,13 @@ extension LeaderCommand {
             return step.log(.commandStartBlocked(settings.name, blocker))
         }
         step.log(.commandStartUnblocked(settings.name))
-        // The blocker was the cause of the failed start, so this peer is fit to run the service
-        // again.
-        if case .cannotStart(.refused) = phase {
-            enterPhase(.idle, at: step.now)
-            history.forgetFailedStart(at: step.now)
-        }
+        if case .cannotStart(.refused) = phase { forgetFailedStart(at: step.now) }
+    }
+
+    /// Makes this peer fit to run the service again, because the cause of its failed start is gone.
+    private mutating func forgetFailedStart(at now: Instant) {
+        enterPhase(.idle, at: now)
+        history.forgetFailedStart(at: now)
     }
 
     mutating func advanceStartDoubts() {

@@ -18,9 +18,9 @@ extension Finding.Code: CaseIterable {
         .paused, .stateMachineWarming, .gateOutdated, .gateExposesRoot, .unstoppableWork, .tooFar,
         .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .removed, .membersChanging,
         .needsRestart, .otherLayout, .serviceDiffers, .noVote, .catchingUp, .networkUnfit,
-        .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart, .failedBefore,
-        .mayNotStart, .hookFailed, .unchecked, .interrupted, .successorsDrained, .drained, .noSpare,
-        .storeFilling, .sharedHost,
+        .systemdSilent, .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart,
+        .failedBefore, .mayNotStart, .hookFailed, .unchecked, .interrupted, .successorsDrained,
+        .drained, .noSpare, .storeFilling, .sharedHost,
         // Advice
         .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape,
         .unsignedWithoutKeys, .evenNumber, .singlePeer,

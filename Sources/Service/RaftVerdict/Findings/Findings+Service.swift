@@ -26,7 +26,7 @@ extension Finding.Code {
 
     /// The service is failing on the leader.
     package static let serviceFails = Finding.Code(
-        "serviceFails", .outage, label: .failure("failing")
+        "serviceFails", .outage, causes: [.onSamePeers(.systemdSilent)], label: .failure("failing")
     ) {
         $0.unitFailureSentence
             ?? Sentence(
@@ -48,7 +48,8 @@ extension Finding.Code {
         "serviceNotRunning", .outage,
         causes: [
             .onSamePeers(
-                .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming)
+                .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
+                .systemdSilent)
         ]
     ) {
         Sentence(
@@ -70,6 +71,16 @@ extension Finding.Code {
         Sentence(
             "the service on \($0.names) has outlived its lease, and may run twice",
             remedy: "if that lasts, \($0.seeLog)")
+    }
+
+    /// systemd has not answered `raftd` for 10 s.
+    package static let systemdSilent = Finding.Code(
+        "systemdSilent", .warning, holdsRollout: true,
+        detection: .peers { $0.command?.isSystemdSilent == true }
+    ) {
+        Sentence(
+            "systemd does not answer on \($0.names), so the service cannot be started or stopped there",
+            remedy: "wait if systemd is reloading; otherwise, reboot")
     }
 
     /// The operator has paused a peer with `raftctl pause`.

@@ -6,7 +6,7 @@ internal import RaftWire
 extension Finding.Code {
     /// None of the electable followers is able to start the service.
     package static let noSuccessor = Finding.Code(
-        "noSuccessor", .fault, causes: [.onSamePeers(.checkFails, .stillStopping)]
+        "noSuccessor", .fault, causes: [.onSamePeers(.checkFails, .stillStopping, .systemdSilent)]
     ) {
         $0.detail.isEmpty
             ? Sentence(
@@ -18,7 +18,8 @@ extension Finding.Code {
 
     /// A follower reports that it cannot start the service.
     package static let cannotStart = Finding.Code(
-        "cannotStart", .warning, causes: [.onSamePeers(.noSuccessor, .standbysFail)],
+        "cannotStart", .warning,
+        causes: [.onSamePeers(.noSuccessor, .standbysFail, .systemdSilent)],
         label: .failure("cannot start")
     ) {
         Sentence("\($0.names) cannot start the service (\($0.detail))", remedy: $0.fixAndTransfer)

@@ -71,6 +71,14 @@ package struct UnitGate: Hashable, Sendable {
     /// A kill destroys the signs of such work, so the guard and `raftd` share what they have seen.
     var outsideWorkMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).outside" }
 
+    /// The path of the marker file that says that the running unit may have work outside its
+    /// control group.
+    ///
+    /// If the guard dies while systemd is silent, `raftd` has no other way to know that.
+    var unconfinedMarkerPath: String {
+        "\(directory)/\(unit.description.escapedForPath).unconfined"
+    }
+
     /// The path of the marker file that says that the unit has started a daemon, and has not been
     /// stopped in order since.
     ///

@@ -3,9 +3,18 @@ internal import RaftGuard
 // Translates the guard's requests into calls to systemd, and systemd's replies into statuses.
 
 extension UnitRequest {
+    /// Returns the calls whose replies are needed before the units may be started.
+    static func callsBeforeStart(of units: [UnitName]) -> [BusCall] {
+        FailedSockets(units: units).queries + calls(toRead: OutsideWorkWatch.properties, of: units)
+    }
+
+    private static func calls(toRead properties: [String], of units: [UnitName]) -> [BusCall] {
+        units.flatMap { unit in properties.map { .getProperty($0, of: unit) } }
+    }
+
     func calls(about units: [UnitName]) -> [BusCall] {
         func callsToReadProperties(_ names: [String]) -> [BusCall] {
-            units.flatMap { unit in names.map { .getProperty($0, of: unit) } }
+            Self.calls(toRead: names, of: units)
         }
         // systemd counts a kill as a failure, and a few quick starts would hit the unit's start
         // limit.
@@ -24,6 +33,7 @@ extension UnitRequest {
                 + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
                 + callsToReadProperties(["RestartForceExitStatus", "RuntimeMaxUSec"])
                 + callsToReadProperties(UnitObservation.properties)
+                + callsToReadProperties(OutsideWorkWatch.properties)
         case .stop(let resets):
             return units.map { .managerMethodCall("StopUnit", "\($0)", "replace") }
                 + callsToReadProperties(["ControlGroup"])

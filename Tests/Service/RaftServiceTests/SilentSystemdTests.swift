@@ -1,0 +1,54 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("What a peer does after its guard has given up on a silent systemd")
+struct SilentSystemdTests {
+    private func leaderWithoutRun(_ policy: ExitPolicy, isPaused: Bool = false) -> Rig {
+        let plan = GuardPlan(service: .units)
+        var rig = Rig(command: CommandSettings(name: "app", exitPolicy: policy, plan: plan))
+        rig.lead()
+        rig.take(.guardReport(.activating(Term(5))))
+        rig.leadOn(for: .seconds(10))
+        if isPaused { _ = rig.sendControlRequest(.pause(true)) }
+        rig.take(.guardReport(.systemd(isSilent: true)))
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .silentSystemd))))
+        return rig
+    }
+
+    @Test(
+        "the leader hands over under any exit policy, and says why",
+        arguments: [ExitPolicy.restart, .resign, .exit])
+    func handsOver(policy: ExitPolicy) throws {
+        var rig = leaderWithoutRun(policy)
+        rig.leadOn(for: .milliseconds(10))
+        #expect(rig.messages(of: "transferStarted").count == 1)
+        #expect(!rig.server.peer.isStopping && rig.server.command?.run == nil)
+        let report = try #require(rig.state()?.command)
+        #expect(report.state == .cannotStart && report.reason == "systemd does not answer")
+        #expect(report.isSystemdSilent && report.exits == 0)
+    }
+
+    @Test("a paused leader stays, and orders no start")
+    func paused() {
+        var rig = leaderWithoutRun(.resign, isPaused: true)
+        rig.leadOn(for: .seconds(5))
+        #expect(rig.messages(of: "transferStarted") == [] && rig.server.command?.run == nil)
+    }
+
+    @Test("the peer is unfit for as long as systemd is silent, and no longer")
+    func recovers() {
+        var rig = leaderWithoutRun(.resign)
+        rig.run(for: .seconds(60))
+        #expect(rig.server.node.host.fitness.mustNotPreempt)
+        #expect(rig.server.node.host.fitness.rank == .failed(Term(5)))
+        rig.take(.guardReport(.systemd(isSilent: false)))
+        #expect(rig.server.node.host.fitness == Fitness())
+        #expect(rig.state()?.command?.problem == nil)
+        #expect(rig.messages(of: "systemdAnswers") == ["systemd answers again"])
+    }
+}
