@@ -57,6 +57,8 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case guardPause = "guard-pause"
     /// The service's command exits by itself, ignores the stop signal, or cannot be killed for a
     /// while.
+    ///
+    /// For a unit, systemd may also drop a connection, or fall silent for up to 20 s.
     case commandEnd = "command-end"
     /// A daemon gets a signal to shut down, and sometimes a second signal.
     case signal

@@ -205,6 +205,7 @@ extension SimulatedOperator {
         cluster.peers[index].disk.isPaused = false
         cluster.checker.priorities.isDrained[index] = false
         makeCommandResponsive(on: index)
+        cluster.wakeSystemd(of: index)
         if let incarnation = peers[index].guardProcess?.incarnation {
             cluster.resumeGuard(index, incarnation)
         }

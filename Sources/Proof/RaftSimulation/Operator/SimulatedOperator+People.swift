@@ -37,7 +37,7 @@ extension SimulatedOperator {
     mutating func simulateMaintenance(at index: Int) {
         cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
-            cluster.schedule(after: randomFaultDuration()) {
+            cluster.scheduleSystemdStep(at: index, after: randomFaultDuration()) {
                 if $0.isFaulty { _ = $0.handleUnitRequest(request, at: index) }
             }
         }
