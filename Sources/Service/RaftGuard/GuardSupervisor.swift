@@ -37,6 +37,10 @@ package struct GuardSupervisor: Hashable, Sendable {
     private var phase: Phase
     /// The term in which the service last ran, if the cleanup after that run is still outstanding.
     private var pendingCleanupTerm: Term?
+    /// The term of the last run that was ordered, which is zero for a standby.
+    private var lastRunTerm = Term.zero
+    /// When to report that a failed guard's command has survived its kill, if it is still there.
+    private var lingerTime: Instant?
     /// The earliest time at which another guard may start.
     ///
     /// This prevents a tight restart loop if every guard dies immediately.
@@ -122,7 +126,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// lease.
     static let quitTimeout = Duration.seconds(2)
 
-    /// How long `raftd` waits during a shutdown for the processes of a failed guard to exit.
+    /// How long `raftd` waits for the processes of a failed guard before it exits or hands over.
     static let leftoversTimeout = Duration.seconds(1)
 
     /// The delay before the next attempt if a guard cannot be started or dies immediately.
@@ -223,7 +227,12 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// Passes an order on to the guard, unless no guard is running or the guard is not in a state
     /// to accept it.
     private mutating func forwardOrder(_ order: GuardOrder, at now: Instant) -> [Action] {
-        if case .lastWill(let lastWill) = order { self.lastWill = lastWill }
+        switch order {
+        case .lastWill(let lastWill): self.lastWill = lastWill
+        case .start(let term, _), .lead(let term, _): lastRunTerm = term
+        case .standBy: lastRunTerm = .zero
+        default: break
+        }
         guard case .present(let watchdog) = phase else { return [] }
         // An order to start that was meant for a failed guard must not reach its replacement.
         if case .start(let term, _) = order {
@@ -258,7 +267,9 @@ package struct GuardSupervisor: Hashable, Sendable {
             phase = .killingLeftovers(
                 nextKill: now + interval,
                 interval: min(interval * 2, Self.leftoverKillIntervals.upperBound))
-            return [.killLeftovers]
+            guard let limit = lingerTime, now >= limit else { return [.killLeftovers] }
+            lingerTime = nil
+            return [.killLeftovers, .report(.lingers(lastRunTerm))]
         case .absent, .killingLeftovers, .finished: return []
         }
     }
@@ -268,6 +279,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         let interval = Self.leftoverKillIntervals.lowerBound
         phase = .killingLeftovers(nextKill: now + interval, interval: interval)
         if shutdownDeadline != nil { shutdownDeadline = now + Self.leftoversTimeout }
+        // A unit may be finishing its `ExecStop=`, and systemd limits that time.
+        if plan.service == .command { lingerTime = now + Self.leftoversTimeout }
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
         if hasGuardReportedSilence { units.inheritSilence(at: now) }
         hasGuardReportedSilence = false

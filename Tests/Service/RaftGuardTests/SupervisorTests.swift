@@ -127,6 +127,15 @@ struct SupervisorTests {
         }
     }
 
+    @Test("orphans that survive their kill for a second no longer hold up a hand-over")
+    func lingeringOrphans() {
+        var supervisor = supervisor(start)
+        _ = supervisor.handle(.guardLost, at: instant(0))
+        let actions = [900, 1_000, 1_100].map { supervisor.handle(.clockAdvanced, at: instant($0)) }
+        let report = GuardSupervisor.Action.report(.lingers(Term(7)))
+        #expect(actions == [[.killLeftovers], [.killLeftovers, report], [.killLeftovers]])
+    }
+
     @Test("a start order that races with a guard's death is not passed to the next guard")
     func crossing() {
         var supervisor = supervisor(start)
