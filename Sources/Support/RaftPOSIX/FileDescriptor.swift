@@ -81,8 +81,10 @@ extension FileDescriptor {
 
     /// Reads up to `maximumBytes` bytes from the stream.
     ///
-    /// - Throws: ``SystemError``, if the descriptor cannot be read from.
-    package borrowing func read(maximumBytes: Int) throws(SystemError) -> StreamReadResult {
+    /// - Throws: ``SystemError``, if the descriptor cannot be read from. The error names `path`.
+    package borrowing func read(maximumBytes: Int, from path: String? = nil) throws(SystemError)
+        -> StreamReadResult
+    {
         precondition(maximumBytes > 0, "a read of no bytes cannot tell the end from nothing")
         var result = 0
         var number = ErrorNumber.interrupted
@@ -98,7 +100,7 @@ extension FileDescriptor {
         if number == .wouldBlock { return .wouldBlock }
         // A socket reports this error if the other end was closed before it had read everything.
         if number.rawValue == ECONNRESET { return .ended }
-        throw SystemError(call: "read", number: number)
+        throw SystemError(call: "read", subject: path, number: number)
     }
 
     /// Writes as many of the bytes as the stream accepts.
@@ -115,8 +117,10 @@ extension FileDescriptor {
 }
 
 /// Makes a single `write` call on a raw descriptor, which may accept only some of the bytes.
-func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt) throws(SystemError)
-    -> StreamWriteResult
+///
+/// If the descriptor belongs to a file, pass its `path`, so that an error names the file.
+func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt, path: String? = nil)
+    throws(SystemError) -> StreamWriteResult
 {
     let count = retryingOnInterrupt {
         unsafe bytes.withUnsafeBytes { buffer in
@@ -127,5 +131,5 @@ func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt) throws(SystemErr
     let number = ErrorNumber.last
     if number == .wouldBlock { return .wouldBlock }
     if number == .brokenPipe { return .ended }
-    throw SystemError(call: "write", number: number)
+    throw SystemError(call: "write", subject: path, number: number)
 }

@@ -21,6 +21,22 @@ struct LocalFileSystemTests {
         }
     }
 
+    @Test("the error of a write to a full disk names the file")
+    func fullDisk() {
+        let path = "/dev/full"
+        let expected = SystemError(call: "write", subject: path, number: .noSpace)
+        #expect(throws: expected) { try FileUtilities.write("x", to: path) }
+        #expect(throws: expected) { try FileUtilities.append("x", to: path) }
+        #expect(throws: expected) { try FileUtilities.replace(path, with: [1]) }
+    }
+
+    @Test("the error of a failed read names the file")
+    func failedRead() {
+        let expected = SystemError(
+            call: "read", subject: "/", number: ErrorNumber(rawValue: EISDIR))
+        #expect(throws: expected) { try FileUtilities.read("/", atMost: 1) }
+    }
+
     @Test("installing a file sets the given permissions and leaves no temporary file behind")
     func installed() throws {
         let directory = FileManager.default.temporaryDirectory

@@ -159,10 +159,11 @@ extension FileDescriptor {
         try self.init("open", path) { unsafe open(path.systemString, O_RDONLY | O_CLOEXEC) }
     }
 
-    fileprivate borrowing func write(all bytes: [UInt8], to path: String) throws(SystemError) {
+    /// Writes all the bytes to the open file, and names `path` in any error.
+    borrowing func write(all bytes: [UInt8], to path: String) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
-            guard case .written(let count) = try write(rest) else {
+            guard case .written(let count) = try writeOnce(rest, to: rawValue, path: path) else {
                 throw SystemError(call: "write", subject: path, number: .brokenPipe)
             }
             rest.removeFirst(count)

@@ -29,7 +29,8 @@ package enum FileUtilities {
         var bytes: [UInt8] = []
         while bytes.count < limit {
             let part = min(limit - bytes.count, 1 << 16)
-            guard case .bytes(let more) = try file.read(maximumBytes: part) else { break }
+            let result = try file.read(maximumBytes: part, from: path)
+            guard case .bytes(let more) = result else { break }
             bytes += more
         }
         return BytesAndPermissions(bytes: bytes, permissions: status.st_mode & 0o7777)
@@ -137,10 +138,6 @@ package enum FileUtilities {
         let file = try FileDescriptor("open", path) {
             unsafe open(path.systemString, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, worldReadable)
         }
-        var rest = Array(text.utf8)[...]
-        while !rest.isEmpty {
-            guard case .written(let count) = try file.write(rest) else { return }
-            rest.removeFirst(count)
-        }
+        try file.write(all: Array(text.utf8), to: path)
     }
 }
