@@ -115,7 +115,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         heartbeatLate (debug)
           A heartbeat is late, so the peer probes the leader. Fields: leader.
         heartbeatsDelayed (warning)
-          Heartbeats were sent late, because raftd got no CPU time. Fields: delayMicroseconds.
+          Heartbeats were sent late, for lack of CPU time or memory. Fields: delayMicroseconds.
         hookFailed (error)
           The command of --on-change did not start, failed or took too long. Fields: detail.
         keysRead (info)

@@ -34,6 +34,7 @@ struct HeartbeatDelayTests {
             first[19]?.hasPrefix("heartbeats were sent 1000 ms late within 10 s, because this")
                 == true)
         #expect(first[19]?.contains("CPUQuota=") == true)
+        #expect(first[19]?.contains("free memory") == true)
         #expect(messages(&delay, heartbeats: 100, lateBy: 50, from: 70_000).count == 1)
         #expect(delay.total == .milliseconds(690 * 50))
     }

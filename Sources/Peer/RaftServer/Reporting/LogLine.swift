@@ -233,8 +233,9 @@ extension LogLine {
         LogLine(
             .warning, "heartbeatsDelayed", [.duration("delay", duration)],
             "heartbeats were sent \(duration.milliseconds) ms late within 10 s, because this process did not get "
-                + "a processor: raise its limit (CPUQuota=, --cpus) or take load off the machine, or "
-                + "the leadership may be lost")
+                + "a processor or had to wait for memory: raise its limits (CPUQuota=, MemoryMax=, "
+                + "--cpus, --memory), or take load off the machine and free memory there, or the "
+                + "leadership may be lost")
     }
 
     package static var stopped: LogLine { LogLine(.info, "stopped", [], "stopped") }
