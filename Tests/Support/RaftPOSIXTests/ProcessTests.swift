@@ -85,7 +85,7 @@ struct ProcessTests {
         let table = ProcessID.childrenByParent()
         #expect(table[shell] == [program])
         #expect(table[.current, default: []].contains(shell))
-        let found = ProcessID.current.descendants(except: []) { table[$0] ?? [] }
+        let found = Array(DescendantSearch(below: .current) { table[$0] ?? [] }.joined())
         let positions = [shell, program].map { found.firstIndex(of: $0) }
         #expect(try #require(positions[0]) < #require(positions[1]), "parents come first")
         #expect(ProcessID.current.descendants().contains(program))
@@ -100,11 +100,11 @@ struct ProcessTests {
         let parent = try #require(ProcessID(rawValue: 11))
         let child = try #require(ProcessID(rawValue: 12))
         var children = [root: [parent], parent: [child]]
-        let found = root.descendants(except: []) { process in
+        let search = DescendantSearch(below: root) { process in
             if process == parent { children = [root: [parent, child]] }
             return children[process] ?? []
         }
-        #expect(found == [parent, child])
+        #expect(Array(search.joined()) == [parent, child])
     }
 
     @Test("a process descends from its parent and grandparent, but not from itself or its child")
@@ -117,6 +117,7 @@ struct ProcessTests {
         #expect(program.descends(from: .current))
         #expect(!shell.descends(from: program))
         #expect(!program.descends(from: program))
+        #expect(!program.descends(from: .current, except: [shell]))
     }
 
     @Test(

@@ -21,38 +21,8 @@ extension ProcessID {
     /// Returns all descendants of this process, with each parent before its children.
     ///
     /// The processes in `spared` are left out, together with their descendants.
-    ///
-    /// A descendant becomes an orphan if its parent exits during the search. It is still found,
-    /// provided that this process adopts orphans (``ThisProcess/adoptOrphans()``).
     package func descendants(except spared: [ProcessID] = []) -> [ProcessID] {
-        guard !Self.areChildrenListed else {
-            return descendants(except: spared) { $0.listedChildren }
-        }
-        var table: [ProcessID: [ProcessID]] = [:]
-        return descendants(except: spared) { process in
-            if process == self { table = Self.childrenByParent() }
-            return table[process] ?? []
-        }
-    }
-
-    func descendants(
-        except spared: [ProcessID], _ children: (ProcessID) -> [ProcessID]
-    ) -> [ProcessID] {
-        var found: [ProcessID] = []
-        var seen = Set(spared)
-        // When a descendant exits, its children move to this process, possibly after this process's
-        // children were read. So repeat until no new child appears. The limit protects against a
-        // service that never stops starting processes.
-        for _ in 0..<16 {
-            var unread = children(self).filter { !seen.contains($0) }
-            if unread.isEmpty { break }
-            while let next = unread.popLast() {
-                guard seen.insert(next).inserted else { continue }
-                found.append(next)
-                unread += children(next)
-            }
-        }
-        return found
+        Array(DescendantSearch(below: self, except: spared).joined())
     }
 
     /// Kills this child process, its process group, and any of its descendants in other groups or
@@ -78,13 +48,13 @@ extension ProcessID {
     /// Returns whether `ancestor` is an ancestor of this process.
     ///
     /// This only follows the chain of parents, so it does not have to search through other
-    /// processes.
-    package func descends(from ancestor: ProcessID) -> Bool {
+    /// processes. The processes in `spared` and their descendants do not count as descendants.
+    package func descends(from ancestor: ProcessID, except spared: [ProcessID] = []) -> Bool {
         var next = self
         // No real chain is this long. The limit protects against a chain that changes while it is
         // being followed.
         for _ in 0..<256 {
-            guard let parent = next.parent else { return false }
+            guard !spared.contains(next), let parent = next.parent else { return false }
             if parent == ancestor { return true }
             next = parent
         }

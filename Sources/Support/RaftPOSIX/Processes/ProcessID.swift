@@ -50,8 +50,8 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     /// Sends a signal to the process group that this process leads, and returns false if there is
     /// no such group.
     ///
-    /// Use this only for a child process that has not been reaped yet. The ID of any other process
-    /// may have been reused by an unrelated process.
+    /// Use this only for a child process that has not been reaped yet, or for a descendant that has
+    /// just been checked. The ID of any other process may have been reused by an unrelated process.
     @discardableResult
     package func sendToGroup(_ signal: Signal) -> Bool {
         sendToGroup(signalNumber: signal.rawValue)
