@@ -24,10 +24,10 @@ struct AdoptedOrphans {
         if (try? ChildReaper.findEndedChild()) == ChildReaper.ChildSearchResult.none {
             return [.leftoversGone]
         }
-        let remaining = ProcessID.current.descendants(except: spared)
-        let refusals = remaining.compactMap { process in
-            process.killReturningErrno().map { (process, errno: $0) }
-        }
+        var killer = DescendantKiller(below: .current, except: spared)
+        killer.suspend(foundBy: DescendantSearch(below: .current, except: spared))
+        let refusals = killer.killSuspended()
+        let remaining = killer.suspended
         for process in remaining { ChildReaper.reap(process) }
         guard refusals.count == remaining.count else { return [] }
         return refusals.map { .report(.cannotEnd(process: UInt32($0.rawValue), errno: $1)) }
@@ -44,20 +44,6 @@ struct AdoptedOrphans {
             !spared.contains(process)
         {
             ChildReaper.reap(process)
-        }
-    }
-}
-
-extension ProcessID {
-    /// Sends SIGKILL to the process, and returns the `errno` if that fails.
-    ///
-    /// The result is `nil` if the signal was sent or the process no longer exists.
-    func killReturningErrno() -> UInt32? {
-        do throws(SystemError) {
-            try send(.kill)
-            return nil
-        } catch {
-            return error.number == .noSuchProcess ? nil : UInt32(error.number.rawValue)
         }
     }
 }

@@ -190,19 +190,14 @@ struct GuardDriver: ~Copyable {
     ///
     /// The command is killed first, because finding the other processes can be slow. A process may
     /// have many threads, and some kernels do not list a process's children.
-    ///
-    /// Each process's group is killed too, which catches any child that is being forked at this
-    /// very moment.
     private func killCommand() {
         guard let guardID = guardProcess else { return }
         if let commandProcess, commandProcess.descends(from: guardID) {
             commandProcess.sendToGroup(.kill)
         }
-        let children = ProcessID.areChildrenListed ? guardID.children : []
-        for process in children + guardID.descendants() {
-            process.sendToGroup(.kill)
-            try? process.send(.kill)
-        }
+        var killer = DescendantKiller(below: guardID)
+        killer.suspend(foundBy: DescendantSearch(below: guardID))
+        killer.killSuspended()
     }
 
     /// Kills the guard process and everything that it has started.

@@ -132,6 +132,7 @@ package final class GuardProcess {
     }
 
     private func waitAndHandleEvents() throws(SystemError) -> Bool {
+        tasks.continueTerminating(until: logic.deadline)
         timer.set(to: logic.deadline)
         _ = try Poll.wait(for: descriptors, until: nil)
         while signals.next() != nil {}
@@ -167,6 +168,9 @@ package final class GuardProcess {
             return true
         }
         tasks.checkOutput?.readNewOutput()
+        // The stop signal may have ended thousands of workers. Reaping them must not delay the kill
+        // of those that it has not reached.
+        if tasks.isStopSignalPending, handleInput(.clockAdvanced) { return true }
         if try handleExitedChildren() || handleInput(.clockAdvanced) { return true }
         if resources.addresses?.needsRenewal() == true, handleInput(.addressNeedsRenewal) {
             return true
@@ -217,7 +221,7 @@ package final class GuardProcess {
         case .spawn(let task, let term): return [tasks.spawn(task, in: term)]
         case .spawnStandby(let run): return [tasks.spawnStandby(run: run)]
         case .terminateMain: tasks.terminateMainProcess()
-        case .terminateAll: tasks.terminateAll()
+        case .terminateAll: tasks.terminateAll(until: logic.deadline)
         case .killAll:
             needsReapAfterKill = true
             return tasks.killAll()

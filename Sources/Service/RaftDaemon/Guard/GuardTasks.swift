@@ -19,9 +19,10 @@ struct GuardTasks {
     /// process group can reuse its id in the meantime.
     private var unreaped: ProcessID?
 
-    /// All processes that were sent the stop signal, including those that have left the command's
-    /// process group.
-    private var signaledProcesses: [ProcessID] = []
+    /// The processes that get the stop signal one by one.
+    ///
+    /// The value is `nil` except between `terminateAll(until:)` and the kill.
+    private var stopSignalRecipients: StopSignalRecipients?
 
     /// Whether `killAll()` has been called since the service's command was last started.
     private var hasKilled = false
@@ -81,7 +82,7 @@ struct GuardTasks {
     {
         switch task {
         case .command:
-            signaledProcesses = []
+            stopSignalRecipients = nil
             hasKilled = false
         case .cleanup: break
         case .check:
@@ -152,19 +153,32 @@ extension GuardTasks {
     /// Sends the stop signal to every process of the service's command.
     ///
     /// The command's process group gets a single signal, and processes that have left the group are
-    /// signaled one by one.
-    mutating func terminateAll() {
+    /// signaled one by one. If `deadline` comes first, `continueTerminating(until:)` does the rest.
+    mutating func terminateAll(until deadline: Instant? = nil) {
         let groups = mainProcesses
         for group in groups {
             group.sendToGroup(signalNumber: stopSignalNumber)
             // A stopped process handles the signal only after it is resumed.
             group.sendToGroup(.resume)
         }
-        let others = running.filter { $0.task != .command }.map(\.process)
-        signaledProcesses = ProcessID.current.descendants(except: others)
-        for process in signaledProcesses where !groups.contains(where: { $0 == process.group }) {
+        let search = DescendantSearch(below: .current, except: otherTaskProcesses)
+        stopSignalRecipients = StopSignalRecipients(foundBy: search, outside: groups)
+        continueTerminating(until: deadline)
+    }
+
+    /// Sends the stop signal to the processes that `terminateAll(until:)` has not reached yet.
+    mutating func continueTerminating(until deadline: Instant?) {
+        let spared = otherTaskProcesses
+        while let process = stopSignalRecipients?.next(before: deadline, except: spared) {
             sendStopSignal(to: process)
         }
+    }
+
+    /// Whether a deadline has interrupted the stop signal before it has reached every process.
+    var isStopSignalPending: Bool { stopSignalRecipients?.isComplete == false }
+
+    private var otherTaskProcesses: [ProcessID] {
+        running.filter { $0.task != .command }.map(\.process)
     }
 
     private var mainProcesses: [ProcessID] {
@@ -180,30 +194,26 @@ extension GuardTasks {
 
     /// Kills every descendant of the guard that can be found.
     ///
-    /// Two sets of processes are already known, and are killed right away: the tasks' process
-    /// groups, and the processes that got the stop signal. Any others need a search, which is slow
-    /// if the kernel does not list a process's children. On such a kernel, the first call skips the
-    /// search. That keeps the guard free to notice promptly when the command has exited.
+    /// Two sets of processes are already known, and are suspended before anything else: the tasks'
+    /// process groups, and the processes that were found for the stop signal. Any others need
+    /// `search`, which is slow if the kernel does not list a process's children. On such a kernel,
+    /// the first call skips the search. That keeps the guard free to notice promptly when the
+    /// command has exited.
     ///
     /// - Returns: One input for each process that could not be killed and has not been reported
     ///   before.
-    mutating func killAll() -> [GuardInput] {
+    mutating func killAll(search: DescendantSearch = DescendantSearch(below: .current))
+        -> [GuardInput]
+    {
+        var killer = DescendantKiller(below: .current)
+        for task in running { task.process.sendToGroup(.stop) }
+        killer.suspend(known: stopSignalRecipients.take()?.knownProcesses ?? [])
         for task in running { task.process.sendToGroup(.kill) }
-        let shouldSearch = ProcessID.areChildrenListed || hasKilled
+        if ProcessID.areChildrenListed || hasKilled { killer.suspend(foundBy: search) }
         hasKilled = true
-        let found =
-            shouldSearch
-            ? ProcessID.current.descendants()
-            : signaledProcesses.filter { $0.descends(from: .current) }
-        return found.compactMap { kill($0) }
-    }
-
-    private mutating func kill(_ process: ProcessID) -> GuardInput? {
-        guard let errno = process.killReturningErrno(), unkillableProcesses.insert(process).inserted
-        else {
-            return nil
-        }
-        return .killRefused(process: UInt32(process.rawValue), errno: errno)
+        return killer.killSuspended()
+            .filter { unkillableProcesses.insert($0.process).inserted }
+            .map { .killRefused(process: UInt32($0.process.rawValue), errno: $0.errno) }
     }
 
     /// Kills the process of one task, such as a health check, with all its descendants.
