@@ -91,7 +91,7 @@ let package = Package(
         module(
             "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost",
             "RaftJSON", "RaftPOSIX", "RaftServer", "RaftStorage"),
-        module("Service/RaftGuard", "Raft"),
+        module("Service/RaftGuard", "Raft", "RaftCommandLine"),
         module(
             "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftJSON",
             "RaftPOSIX"),

@@ -1,3 +1,4 @@
+internal import RaftCommandLine
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
@@ -64,7 +65,9 @@ extension ClusterConfiguration {
     /// `optionsToChoose` returns the command-line options that the error suggests for these files.
     package static func fallbackClusterFilePath(
         acceptingSoleFile: Bool, in directory: String = systemDirectory,
-        optionsToChoose: (_ paths: [String]) -> [String] = { $0.map { "--config \($0)" } }
+        optionsToChoose: (_ paths: [String]) -> [String] = {
+            $0.map { "--config \($0.shellQuoted)" }
+        }
     ) throws(ConfigurationError) -> String {
         let paths = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
         guard paths.count > (acceptingSoleFile ? 1 : 0) else { return paths.first ?? localPath }

@@ -484,7 +484,7 @@ extension UnitStatus {
             isPlainExit: isAlone && isPlainExit)
         return CommandEnd(
             hasFailedElsewhere ? .status(1) : exit, because: .itself,
-            cause: "\(end.event): see journalctl -u \(name)", unit: end)
+            cause: end.eventWithAdvice, unit: end)
     }
 }
 

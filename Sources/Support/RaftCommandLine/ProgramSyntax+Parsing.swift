@@ -90,7 +90,7 @@ extension ProgramSyntax {
         let flag =
             UInt64(word) != nil && idFlags?.count == 1
             ? idFlags?.first : flags.first { $0.value == .file && word.hasSuffix(".json") }
-        let hint = flag.map { "; did you mean \($0.name) \(word.printable)?" } ?? ""
+        let hint = flag.map { "; did you mean \($0.name) \(word.printable.shellQuoted)?" } ?? ""
         return UsageError("unexpected argument \"\(word.printable)\"\(hint)", command: command)
     }
 

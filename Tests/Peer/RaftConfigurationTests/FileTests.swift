@@ -29,6 +29,9 @@ struct FileTests {
             try "".write(toFile: db, atomically: false, encoding: .utf8)
             #expect(
                 path(isCheck: true) == "choose a cluster with --config \(db) or --config \(web)")
+            let spaced = directory.path + "/x y.json"
+            try "".write(toFile: spaced, atomically: false, encoding: .utf8)
+            #expect(path(isCheck: true).hasSuffix(" or --config '\(spaced)'"))
         }
     }
 

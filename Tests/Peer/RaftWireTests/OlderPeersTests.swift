@@ -65,5 +65,7 @@ struct OlderPeersTests {
         let sentence = "it \(event ?? "failed (exit-code)"): see journalctl -u nginx.service"
         #expect(try received(state(sentence, nil)) == state(sentence, failure))
         #expect(try received(state("other words", failure)) == state("other words", failure))
+        let quoted = #"it has stopped: see journalctl -u 'my\x2dapp.service'"#
+        #expect(try received(state(quoted, nil)) == state(quoted, nil))
     }
 }

@@ -186,6 +186,14 @@ import Testing
         #expect(!rig.subject.isBusy)
     }
 
+    @Test("the advice to read a stopped unit's journal quotes a name with a backslash")
+    mutating func escapedName() {
+        rig.handle(.unit(.changed))
+        let status = UnitStatus(#"my\x2dapp.service"#, .inactive, hasJob: false)
+        rig.handle(.unit(.replied([status], isShuttingDown: false)))
+        #expect(rig.subject.run?.endCause.hasSuffix(#"journalctl -u 'my\x2dapp.service'"#) == true)
+    }
+
     @Test(
         "an outdated status reply from systemd is not taken as proof that the unit has stopped"
     )

@@ -19,6 +19,8 @@ struct UnitLookupTests {
             units: [
                 "sql.service": ["Id": "db.service", "Slice": "a-b.slice"],
                 "old.service": ["LoadState": "masked"], "bad.service": ["LoadState": "error"],
+                #"a\x2db.service"#: ["LoadState": "masked"],
+                #"c\x2dd.service"#: ["LoadState": "error"],
             ])
         let cases: [(before: String, unit: String, outcome: String)] = [
             ("", "sql", "db.service in /sys/fs/cgroup/a.slice/a-b.slice/db.service"),
@@ -28,6 +30,8 @@ struct UnitLookupTests {
             (SystemdConnection.path, "sql", "transient: systemd does not answer"),
             ("/run/systemd", "sql", "--unit needs systemd"),
         ]
+        #expect(try lookUp(#"a\x2db"#).hasSuffix(#"run systemctl unmask 'a\x2db.service'"#))
+        #expect(try lookUp(#"c\x2dd"#).hasSuffix(#"see systemctl status 'c\x2dd.service'"#))
         for (removed, unit, expected) in cases {
             if !removed.isEmpty { try machine.shell("rm -r \(removed)") }
             let outcome = try lookUp(unit)

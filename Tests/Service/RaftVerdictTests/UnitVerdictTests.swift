@@ -49,6 +49,14 @@ struct UnitVerdictTests {
             verdict.remedyText(for: finding) == "to see why, run journalctl -u nginx.service there")
     }
 
+    @Test("the advice to read a unit's journal quotes a name with a backslash")
+    func anEscapedUnitNameIsQuoted() {
+        var command = CommandReport(state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 1)
+        command.unitFailure = UnitFailure(unit: #"my\x2dapp.service"#, event: nil)
+        let expected = #"failed with status 1: see journalctl -u 'my\x2dapp.service'"#
+        #expect(command.problemDescription == expected)
+    }
+
     @Test("raftctl check fails if the service's unit is stuck stopping on a follower")
     func aFollowerThatStillStopsItsUnitFailsTheCheck() throws {
         let verdict = try servingView {

@@ -197,6 +197,7 @@ struct ParsingTests {
                 "the command comes last, after --: daemon FLAG... -- COMMAND ARG..."
             ),
             ("a.json", "unexpected argument \"a.json\"; did you mean --file a.json?"),
+            ("a&b.json", "unexpected argument \"a&b.json\"; did you mean --file 'a&b.json'?"),
             ("--file -- x", "--file needs a value, FILE"),
             ("--count 30 s -- x", "unexpected argument \"s\""),
         ])

@@ -30,9 +30,14 @@ enum OlderPeers {
     }
 
     /// Reads a sentence such as `it failed (exit-code): see journalctl -u nginx.service`.
+    ///
+    /// A quoted name comes from a newer peer that had to shorten its reply. Its sentence is shown as
+    /// it is, or the name would be quoted twice.
     static func unitFailure(from sentence: String) -> UnitFailure? {
         let parts = sentence.parts(separatedBy: ": see journalctl -u ")
-        guard parts.count == 2, parts[0].hasPrefix("it ") else { return nil }
+        guard parts.count == 2, parts[0].hasPrefix("it "), !parts[1].hasPrefix("'") else {
+            return nil
+        }
         let event = String(parts[0].dropFirst("it ".count))
         return UnitFailure(
             unit: String(parts[1]), event: event == "failed (exit-code)" ? nil : event)

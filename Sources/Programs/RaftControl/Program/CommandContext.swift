@@ -126,7 +126,7 @@ struct CommandContext {
         let choices = paths.map { path in
             let name = String((path.split(separator: "/").last ?? "").dropLast(".json".count))
             return ClusterConfiguration.isValidClusterName(name)
-                ? "--cluster \(name)" : "--config \(path)"
+                ? "--cluster \(name)" : "--config \(path.shellQuoted)"
         }
         let command = Raftctl.commands.first { $0.syntax.name == arguments.command }
         let acceptsAll = command?.syntax.flags.contains { $0.name == Flag.all.name } == true

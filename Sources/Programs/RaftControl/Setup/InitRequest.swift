@@ -114,7 +114,7 @@ struct InitRequest {
     /// and wait for the cluster.
     func nextCommands(ownID own: NodeID) -> [String] {
         let others = machines.indices.filter { $0 != Int(own.number) - 1 }.map { machines[$0].host }
-        return others.map { "raftctl invite \(name) | ssh \($0) raftctl join" }
+        return others.map { "raftctl invite \(name) | ssh \($0.shellQuoted) raftctl join" }
             + ["raftctl --cluster \(name) wait --ready"]
     }
 }

@@ -64,13 +64,15 @@ package struct InstalledUnit: Hashable, Sendable {
     }
 
     private static func loadError(of unit: UnitName, inState state: String) -> ResourceError {
-        switch state {
+        let argument = unit.description.shellQuoted
+        return switch state {
         case "not-found", "":
             ResourceError("systemd has no unit \(unit): install it, or correct --unit")
-        case "masked": ResourceError("\(unit) is masked: run systemctl unmask \(unit)")
+        case "masked": ResourceError("\(unit) is masked: run systemctl unmask \(argument)")
         case _:
             ResourceError(
-                "systemd cannot load \(unit) (\(state.printable)): see systemctl status \(unit)")
+                "systemd cannot load \(unit) (\(state.printable)): see systemctl status \(argument)"
+            )
         }
     }
 

@@ -13,7 +13,7 @@ extension CommandReport {
         case .obstructed: reason?.printable
         case .failsRepeatedly: repeatedFailureDescription
         case .exited:
-            unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit)" }
+            unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit.shellQuoted)" }
                 ?? "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failsCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")

@@ -50,7 +50,7 @@ extension ClusterFileEditor {
             else { continue }
             throw arguments.usageError(
                 "\(move.new.host) is another member; if that machine has moved too, add "
-                    + "--move \(move.new.host)=NEW")
+                    + "--move \(move.new.host.shellQuoted)=NEW")
         }
         return moves
     }
