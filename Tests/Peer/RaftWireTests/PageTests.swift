@@ -82,6 +82,21 @@ struct PageTests {
         #expect(page.changes[0].downtimes.last == change.downtimes.last)
     }
 
+    @Test("a lost guard is sent with a cause that an earlier release reads as a failure")
+    func lostGuard() throws {
+        var change = changes[0]
+        change.downtimes = [ServiceDowntime(.lostGuard, from: .seconds(1))]
+        let bytes = try codec.encodeLeaderChangePage(
+            [change], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
+        let text = String(decoding: bytes, as: UTF8.self)
+        #expect(text.contains(#"{"cause":"failed","lostGuard":true,"from":1000}"#))
+        guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
+            Issue.record("no history")
+            return
+        }
+        #expect(page.changes[0].downtimes == change.downtimes)
+    }
+
     @Test("an empty history gives an empty page")
     func noHistory() throws {
         let bytes = try codec.encodeLeaderChangePage(

@@ -66,6 +66,23 @@ struct OutageTests {
         #expect(json(timeline(.failed)).contains(fields))
     }
 
+    @Test("if the guard is killed, the history names the guard and does not blame the service")
+    func lostGuard() {
+        let restart = ServiceDowntime(.lostGuard, from: .seconds(2), until: .seconds(3))
+        let sameLeader = LeaderTimeline([leader(1, from: 0, [restart])])
+        #expect(rows(sameLeader) == ["2000 1 db1 1.0 s raftd's guard process was killed"])
+        #expect(json(sameLeader).contains(#""cause":"lostGuard""#))
+
+        let handOver = LeaderTimeline([
+            leader(1, from: 0, to: 9_992, [.init(.lostGuard, from: .seconds(5))]),
+            leader(2, from: 10_000),
+        ])
+        #expect(
+            rows(handOver) == [
+                "10000 2 db2 10.0 s 8 ms 5.0 s raftd's guard process was killed on db1"
+            ])
+    }
+
     @Test("the history says if a gap counts from the first failed health check")
     func failedCheck() {
         let timeline = LeaderTimeline([

@@ -493,7 +493,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -506,7 +506,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137
             health: failed runs 0, failed on []
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 0, interruptions 0, status 137
             info: app was ended by signal 9
             --on-exit restart: hands over
@@ -519,7 +519,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137, interruptions 1
             health: failed runs 0, failed on []
-            history: failed at 1877 ms
+            history: lostGuard at 1877 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -532,7 +532,7 @@ extension RunEnd {
             """
             report: stopping for 1000 ms, exits 0
             health: failed runs 0, failed on []
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 0, interruptions 0, status -1
             --on-exit restart: has a run
             --on-exit resign: has a run
@@ -544,7 +544,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -557,7 +557,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137
             health: failed runs 1, failed on [1], ranks as a failed run, blocker start
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -570,7 +570,7 @@ extension RunEnd {
             """
             report: cannotStart for 200 ms, exits 1, status 137, its guard cannot be started: no memory
             health: failed runs 2, failed on [1, 1], ranks as a failed start, blocker start
-            history: failed at 1603 ms
+            history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             error: cannot start app: its guard cannot be started: no memory; retrying, at most every 10 s

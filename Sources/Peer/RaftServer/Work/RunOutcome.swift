@@ -67,8 +67,9 @@ package enum RunOutcome: Hashable, Sendable {
         case .killedAtLeaseEnd:
             .init([.exit, .interruption], downtime: .lease, then: .followExitPolicy)
 
-        case .lostGuard: .init([.exit, .failedRun], downtime: .failed, then: .restart)
-        case .lostGuardAtLeaseEnd: .init([.exit, .interruption], downtime: .failed, then: .restart)
+        case .lostGuard: .init([.exit, .failedRun], downtime: .lostGuard, then: .restart)
+        case .lostGuardAtLeaseEnd:
+            .init([.exit, .interruption], downtime: .lostGuard, then: .restart)
         }
     }
 

@@ -1,6 +1,13 @@
 /// A period during which a leader was not running the service, as recorded by that leader.
 package struct ServiceDowntime: Hashable, Sendable {
-    package enum Cause: String, Sendable { case failed, lease, stopped }
+    package enum Cause: String, Sendable {
+        case failed, lease, stopped
+        /// The guard process has died, which ends the service.
+        case lostGuard
+
+        /// Whether something on the leader's machine has gone wrong, and may do so again at once.
+        package var isFailure: Bool { self == .failed || self == .lostGuard }
+    }
 
     /// How long a restarted service must stay up to count as restored.
     ///
@@ -31,16 +38,20 @@ package struct ServiceDowntime: Hashable, Sendable {
     }
 }
 
+// An earlier release reads an unknown cause as `stopped`, which would make a lost guard look like a
+// planned stop. So that cause is sent as `failed`, with a flag.
 extension ServiceDowntime: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
+        let cause = Cause(rawValue: try fields.text("cause")) ?? .stopped
         self.init(
-            Cause(rawValue: try fields.text("cause")) ?? .stopped,
+            try fields.flagIfPresent("lostGuard") ? .lostGuard : cause,
             from: try fields.milliseconds("from"), until: try fields.millisecondsIfPresent("until"),
             isFromFailedCheck: try fields.flagIfPresent("check"))
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
-        fields.write(cause.rawValue, "cause")
+        fields.write((cause == .lostGuard ? .failed : cause).rawValue, "cause")
+        fields.writeIfSet(cause == .lostGuard, "lostGuard")
         try fields.write(from, "from")
         try fields.writeIfPresent(until, "until")
         fields.writeIfSet(isFromFailedCheck, "check")

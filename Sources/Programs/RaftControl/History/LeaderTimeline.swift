@@ -90,12 +90,18 @@ struct LeaderTimeline: Equatable {
         /// It began either when the service stopped under this leader, or when the tenure ended. It
         /// is `nil` if no peer remembers either event.
         var lastOutage: Outage?
-        /// The previous leader, if it handed over leadership because its service had failed.
+        /// The previous leader, if it handed over leadership after its service or guard had failed.
         ///
         /// It is `nil` if this tenure began for any other reason.
-        var failedLeader: NodeID?
+        var failedLeader: FailedLeader?
         /// Whether the previous leader gave way, because it could not reach a majority in time.
         var hasLeaderGivenWay = false
+    }
+
+    /// A leader that has handed over after a failure, and what has failed there.
+    struct FailedLeader: Equatable {
+        let id: NodeID
+        let cause: ServiceDowntime.Cause
     }
 
     /// All known tenures, in the order of their terms.
@@ -227,10 +233,10 @@ struct LeaderTimeline: Equatable {
                 if new.reportingPeers == [old.leadership.leader] { new.beganEarlier = true }
             }
             recordServiceStopTime(after: &old, noLaterThan: new.since)
-            if old.openOutage?.cause == .failed,
+            if let cause = old.openOutage?.cause, cause.isFailure,
                 new.cause == ElectionCause.leadershipTransfer.rawValue
             {
-                new.failedLeader = old.leadership.leader
+                new.failedLeader = FailedLeader(id: old.leadership.leader, cause: cause)
             }
             new.serviceEnd = serviceEnd
             new.serviceBound = serviceBound

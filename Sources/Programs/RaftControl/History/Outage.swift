@@ -41,7 +41,8 @@ extension LeaderTimeline {
     /// An outage that lasts through several leaders appears only once.
     var outages: [Outage] {
         unmergedOutages.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
-            let minimumUptime = next.cause == .failed ? ServiceDowntime.minimumUptime : .zero
+            let isFailure = next.cause?.isFailure == true
+            let minimumUptime = isFailure ? ServiceDowntime.minimumUptime : .zero
             guard let last = all.last else { return all.append(next) }
             guard let end = last.until else { return }
             guard next.since <= end + minimumUptime else { return all.append(next) }

@@ -80,12 +80,12 @@ extension LeaderTimeline.Tenure {
         (until ?? EventTime(now)) - since
     }
 
-    /// Returns a message saying that the previous leader's service or links failed.
+    /// Returns a message saying that the previous leader's service, guard or links failed.
     ///
-    /// The result is `nil` if neither was the reason for the change of leader.
+    /// The result is `nil` if none of them was the reason for the change of leader.
     fileprivate func previousLeaderFailureMessage(_ machines: MachineNames) -> String? {
         if hasLeaderGivenWay { return LeaseRelease.explanation }
-        return failedLeader.map { "the service failed on \(machines.name(of: $0))" }
+        return failedLeader.map { "\($0.cause.inWords) on \(machines.name(of: $0.id))" }
     }
 
     /// Returns the table row for this tenure, followed by a row for each restart of the service
@@ -125,6 +125,7 @@ extension ServiceDowntime.Cause {
         case .failed: "the service failed"
         case .lease: "a lapsed lease ended the service"
         case .stopped: "raftd stopped the service"
+        case .lostGuard: "raftd's guard process was killed"
         }
     }
 }
