@@ -316,6 +316,6 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         givesWay
           drained, deaf, priority
         commandEnded
-          itself, lease, ordered, check, address, shutdown, systemd
+          itself, lease, ordered, check, lostGuard, address, shutdown, systemd
         """#),
 ]

@@ -48,6 +48,8 @@ package struct CommandEnd: Hashable, Sendable {
         /// The guard stopped the service because its health check had failed too many times in a
         /// row.
         case check
+        /// The guard has died, which ends the service.
+        case lostGuard
         /// A floating address could not be added or renewed.
         case address
         /// systemd stopped the service because the machine is shutting down.
@@ -68,7 +70,7 @@ package struct CommandEnd: Hashable, Sendable {
     /// guard then ended.
     package let leftProcessesRunning: Bool
 
-    /// A description of what happened to a unit or a floating address, such as `failed
+    /// A description of what happened to a unit, a floating address or the guard, such as `failed
     /// (core-dump)`.
     ///
     /// It is empty if ``reason`` needs no further detail.
@@ -147,7 +149,7 @@ extension CommandEnd {
         return switch reason {
         case .lease: "was \(end) (lease not renewed)"
         case .check: "was \(end) (its check failed)"
-        case .itself, .ordered, .address, .shutdown, .silentSystemd: "was \(end)"
+        case .itself, .ordered, .lostGuard, .address, .shutdown, .silentSystemd: "was \(end)"
         }
     }
 
@@ -159,7 +161,7 @@ extension CommandEnd {
         case .itself where isInBackground:
             "\(text) and left processes running, which were killed: start it so that it stays in the "
                 + "foreground"
-        case .itself, .address, .shutdown, .silentSystemd: text
+        case .itself, .lostGuard, .address, .shutdown, .silentSystemd: text
         case .lease: "\(text) (\(signal) sent: lease not renewed)"
         case .ordered: "\(text) (\(signal) sent)"
         case .check: "\(text) (\(signal) sent: its check failed)"

@@ -30,6 +30,7 @@ extension Rig {
             report.failures.map { "streak \($0)" },
             report.interruptions.map { "interruptions \($0)" },
             report.failedCheck ? "failed check" : nil,
+            report.hasLostGuard ? "lost guard" : nil,
             report.hasCheckTimedOut ? "timed out" : nil,
             report.unitFailure.map { "unit \($0.unit)" },
             report.reason,

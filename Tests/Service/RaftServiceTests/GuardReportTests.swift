@@ -119,11 +119,18 @@ struct GuardReportTests {
                 == ["./svc was not started: its lease was about to end"])
     }
 
+    private let lostGuardAdvice =
+        "If nobody has killed raftd-guard, run journalctl -k to see whether the kernel has done so "
+        + "for lack of memory"
+
     @Test("if the guard process dies while idle, the log says that no service was running")
     func idleGuardGone() {
         var rig = Rig()
         rig.take(.guardGone)
-        #expect(rig.messages(of: "guardLost") == ["the guard has ended; no command was running"])
+        #expect(
+            rig.messages(of: "guardLost") == [
+                "the guard has ended; no command was running. \(lostGuardAdvice)"
+            ])
     }
 
     @Test("the service dies with its guard process and is not restarted until a new guard is ready")
@@ -132,7 +139,7 @@ struct GuardReportTests {
         rig.take(.guardGone)
         #expect(
             rig.messages(of: "guardLost") == [
-                "the guard of ./svc has ended, so ./svc has ended too"
+                "the guard of ./svc has ended, so ./svc has ended too. \(lostGuardAdvice)"
             ])
         let before = rig.orders.count
         rig.leadOn(for: .seconds(1))

@@ -491,24 +491,41 @@ extension RunEnd {
             "the guard dies",
             [.runs(1), .guardDies],
             """
-            report: backingOff for 0 ms, exits 1, status 137
+            report: backingOff for 0 ms, exits 1, status 137, lost guard, it ended because raftd's guard process was killed
             health: failed runs 1, failed on [1], ranks as a failed run
             history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms
             --on-exit resign: backoff 100 ms
             --on-exit exit: backoff 100 ms
             """),
         RunEnd(
+            "the guard dies twice, and the service runs again",
+            [
+                .runs(1), .guardDies, .report(.ready), .runs(1), .guardDies, .report(.ready),
+                .runs(1),
+            ],
+            """
+            report: running for 1000 ms, exits 2, status 137, streak 2, lost guard
+            health: failed runs 2, failed on [1, 1], ranks as a failed run
+            history: lostGuard at 1603 ms, lostGuard at 2903 ms
+            metrics: exits 2, interruptions 0, status 137
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 200 ms
+            --on-exit restart: has a run
+            --on-exit resign: has a run
+            --on-exit exit: has a run
+            """),
+        RunEnd(
             "the guard dies during a stop",
             [.runs(1), .transferIsRequested, .guardDies],
             """
-            report: idle for 0 ms, exits 0, status 137
+            report: idle for 0 ms, exits 0, status 137, lost guard
             health: failed runs 0, failed on []
             history: lostGuard at 1603 ms
             metrics: exits 0, interruptions 0, status 137
-            info: app was ended by signal 9
+            info: app ended because raftd's guard process was killed
             --on-exit restart: hands over
             --on-exit resign: hands over
             --on-exit exit: hands over
@@ -517,11 +534,11 @@ extension RunEnd {
             "the guard dies at the end of the lease",
             [.runs(1), .leaseRunsOut, .guardDies],
             """
-            report: backingOff for 0 ms, exits 1, status 137, interruptions 1
+            report: backingOff for 0 ms, exits 1, status 137, interruptions 1, lost guard, it ended because raftd's guard process was killed
             health: failed runs 0, failed on []
             history: lostGuard at 1877 ms
             metrics: exits 1, interruptions 1, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms
             --on-exit resign: backoff 100 ms
             --on-exit exit: backoff 100 ms
@@ -542,11 +559,11 @@ extension RunEnd {
             "the next guard finishes the clean-up", of: .withCleanup,
             [.runs(1), .guardDies, .report(.ready)],
             """
-            report: backingOff for 0 ms, exits 1, status 137
+            report: backingOff for 0 ms, exits 1, status 137, lost guard, it ended because raftd's guard process was killed
             health: failed runs 1, failed on [1], ranks as a failed run
             history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms
             --on-exit resign: backoff 100 ms
             --on-exit exit: backoff 100 ms
@@ -555,11 +572,11 @@ extension RunEnd {
             "the next guard cannot start", of: .withCleanup,
             [.runs(1), .guardDies, .guardCannotStart],
             """
-            report: backingOff for 0 ms, exits 1, status 137
+            report: backingOff for 0 ms, exits 1, status 137, lost guard, it ended because raftd's guard process was killed
             health: failed runs 1, failed on [1], ranks as a failed run, blocker start
             history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms
             --on-exit resign: backoff 100 ms
             --on-exit exit: backoff 100 ms
@@ -568,11 +585,11 @@ extension RunEnd {
             "there is no guard for the retry",
             [.runs(1), .guardDies, .guardCannotStart, .runs(0)],
             """
-            report: cannotStart for 200 ms, exits 1, status 137, its guard cannot be started: no memory
+            report: cannotStart for 200 ms, exits 1, status 137, lost guard, its guard cannot be started: no memory
             health: failed runs 2, failed on [1, 1], ranks as a failed start, blocker start
             history: lostGuard at 1603 ms
             metrics: exits 1, interruptions 0, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             error: cannot start app: its guard cannot be started: no memory; retrying, at most every 10 s
             --on-exit restart: backoff 0 ms, hands over, no failback for 19800 ms
             --on-exit resign: backoff 0 ms, hands over, no failback for 19800 ms
@@ -611,11 +628,11 @@ extension RunEnd {
             "a standby loses its guard", of: .standby,
             [.runs(1), .guardDies],
             """
-            report: idle for 0 ms, exits 1, status 137, the standby exited with status 137
+            report: idle for 0 ms, exits 1, status 137, it ended because raftd's guard process was killed
             health: failed runs 0, failed on []
             history: nothing
             metrics: exits 0, standby exits 1, interruptions 0, status 137
-            warning: app was ended by signal 9; restarting in 100 ms
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms
             --on-exit resign: backoff 100 ms
             --on-exit exit: backoff 100 ms

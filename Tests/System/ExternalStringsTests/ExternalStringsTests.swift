@@ -92,7 +92,7 @@ private let pinnedStrings: [Strings] = [
     Strings(HealthCheckScope.self, ["leader", "all"]),
     Strings(
         CommandEnd.RunEndReason.self,
-        ["itself", "lease", "ordered", "check", "address", "shutdown", "systemd"]),
+        ["itself", "lease", "ordered", "check", "lostGuard", "address", "shutdown", "systemd"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
     Strings(DockerCommand.Subcommand.self, ["run", "create", "start", "update", "up"]),

@@ -32,6 +32,16 @@ extension CommandReport {
         }
     }
 
+    /// Whether the ``problem`` is that the guard process has died, and not the service itself.
+    package var isProblemLostGuard: Bool {
+        switch problem {
+        case .exited: hasLostGuard
+        // Without a streak on this peer, the failed runs may be those of other machines.
+        case .failsRepeatedly: hasLostGuard && failures != nil
+        case nil, .obstructed, .cannotStart, .failsCheck: false
+        }
+    }
+
     /// Whether the current run follows several failed ones, on any machines, and is not proven yet.
     package var isRetryingAfterFailures: Bool {
         (state == .starting || state == .running) && (failures != nil || health.isFailingRepeatedly)

@@ -108,6 +108,11 @@ package struct CommandReport: Hashable, Sendable {
     /// In that case ``lastStatus`` is meaningless.
     package var failedCheck = false
 
+    /// Whether the service's last run ended because the peer's guard process died.
+    ///
+    /// The service is then not at fault, although ``lastStatus`` shows a kill.
+    package var hasLostGuard = false
+
     /// Whether the health check that is failing now, or that stopped the last run, took longer than
     /// `--check-timeout`.
     package var hasCheckTimedOut = false
@@ -191,6 +196,9 @@ package struct CommandReport: Hashable, Sendable {
     /// What to do about a health check that has timed out.
     package static let checkTimeoutAdvice = "if the service is only slow, raise --check-timeout"
 
+    /// What has happened to a service that has lost its guard, as a phrase that follows its name.
+    package static let lostGuardPhrase = "ended because raftd's guard process was killed"
+
     /// Returns a short description of a list of addresses.
     ///
     /// Two peers with the same addresses get the same description, whatever the order.
@@ -229,6 +237,7 @@ extension CommandReport: WireObject {
         failures = try fields.numberIfPresent("failures")
         startDoubt = try fields.textIfPresent("doubt")
         failedCheck = try fields.flagIfPresent("failedCheck")
+        hasLostGuard = try fields.flagIfPresent("lostGuard")
         hasCheckTimedOut = try fields.flagIfPresent("slowCheck")
         interruptions = try fields.numberIfPresent("interruptions")
         suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
@@ -265,6 +274,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(startDoubt, "doubt")
         fields.writeIfSet(failedCheck, "failedCheck")
+        fields.writeIfSet(hasLostGuard, "lostGuard")
         fields.writeIfSet(hasCheckTimedOut, "slowCheck")
         try fields.writeIfPresent(interruptions, "interruptions")
         try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")

@@ -125,6 +125,8 @@ extension Raftctl {
               worked again on the machine that it came from.
             failedCheck
               In command: true if a failed health check ended the last run.
+            lostGuard
+              In command: true if the last run ended because raftd's guard process was killed.
             interruptions, sparingTimeout
               In command: how often an expired lease has stopped the service within an hour, and
               an election timeout in milliseconds that would have prevented it.

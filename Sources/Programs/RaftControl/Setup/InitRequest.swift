@@ -146,7 +146,8 @@ enum FirstStartStatus: Equatable {
         // `exits` also counts a standby that has exited before its takeover.
         if command.health.failedRuns > 0 || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
-            let problem = command.problemDescription ?? "exited\(status)"
+            let end = command.hasLostGuard ? CommandReport.lostGuardPhrase : "exited\(status)"
+            let problem = command.problemDescription ?? end
             self = .failed(
                 (command.failedCheck ? "failed its check" : problem) + command.checkTimeoutNote)
         } else if command.health.isProven {

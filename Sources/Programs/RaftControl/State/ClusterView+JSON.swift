@@ -134,6 +134,7 @@ extension CommandReport {
         if let failures { json.write(failures, "failures") }
         if let startDoubt { json.write(startDoubt, "doubt") }
         if failedCheck { json.write(true, "failedCheck") }
+        if hasLostGuard { json.write(true, "lostGuard") }
         if let interruptions { json.write(interruptions, "interruptions") }
         if let suggestedElectionTimeout {
             json.write(milliseconds: suggestedElectionTimeout, "sparingTimeout")

@@ -11,6 +11,9 @@ struct ExitDescription: Hashable, Sendable {
     /// Whether the run was stopped because its health check failed.
     private(set) var hasFailedCheck = false
 
+    /// Whether the run ended because the guard process died.
+    private(set) var hasLostGuard = false
+
     /// A hint for the operator, or `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
 
@@ -22,6 +25,7 @@ struct ExitDescription: Hashable, Sendable {
     init(_ end: CommandEnd) {
         status = end.exit?.shellExitStatus
         hasFailedCheck = end.reason == .check
+        hasLostGuard = end.reason == .lostGuard
         if end.isInBackground { advice = "it goes into the background; start it in the foreground" }
         if !end.cause.isEmpty { advice = "it \(end.cause)" }
         unitFailure = end.unit.map {
@@ -33,5 +37,6 @@ struct ExitDescription: Hashable, Sendable {
     mutating func recordUnitCrash(_ end: CommandEnd) {
         status = end.exit?.shellExitStatus
         hasFailedCheck = false
+        hasLostGuard = false
     }
 }

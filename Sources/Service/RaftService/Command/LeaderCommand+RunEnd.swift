@@ -17,7 +17,7 @@ enum FailureReaction: Hashable, Sendable {
 // `RunHistory` and chooses the reaction, which `ServiceServer` carries out.
 extension LeaderCommand {
     /// Returns the outcome of the current run, or `nil` if there is no run.
-    func classify(_ end: CommandEnd, hasLostGuard: Bool = false, at now: Instant) -> RunOutcome? {
+    func classify(_ end: CommandEnd, at now: Instant) -> RunOutcome? {
         guard let run else { return nil }
         let hasUsedLease = !run.isStandby && (run.isLeaseConfirmed || end.exit != nil)
         let stopTime = run.isStopping ? phaseStartTime : now
@@ -25,9 +25,9 @@ extension LeaderCommand {
         let isAtLeaseEnd = hasUsedLease && stopTime >= noticeTime
         switch end.reason {
         // This may be the kill that `raftd` sends if the guard does not stop the service in time.
-        case .itself where end.exit == .signal(9):
+        case .itself where end.exit == .signal(9), .lostGuard:
             if run.isStopping { return isAtLeaseEnd ? .stoppedAtLeaseEnd : .killedWhileStopping }
-            if hasLostGuard { return isAtLeaseEnd ? .lostGuardAtLeaseEnd : .lostGuard }
+            if end.reason == .lostGuard { return isAtLeaseEnd ? .lostGuardAtLeaseEnd : .lostGuard }
             return isAtLeaseEnd ? .killedAtLeaseEnd : .crashed
         case .itself: return run.isStopping ? .failedWhileStopping : .crashed
         case .check: return run.isStopping ? .failedWhileStopping : .failedCheck
@@ -81,8 +81,8 @@ extension LeaderCommand {
     ///
     /// Nobody has seen the service's exit status, so the service is reported as killed.
     mutating func finishRunAfterGuardExit(_ step: inout ServiceStep) -> FailureReaction? {
-        let end = CommandEnd(.signal(9), because: .itself)
-        guard let outcome = classify(end, hasLostGuard: true, at: step.now) else { return nil }
+        let end = CommandEnd(.signal(9), because: .lostGuard, cause: CommandReport.lostGuardPhrase)
+        guard let outcome = classify(end, at: step.now) else { return nil }
         return finishRun(end, as: outcome, &step)
     }
 

@@ -389,6 +389,9 @@ extension LeaderCommand {
             lastStatus: lastExit.status.map { UInt64($0) }, reason: unkillableProcess)
         report.cleanupFailure = failedCleanup?.problem
         report.failedCheck = lastExit.hasFailedCheck
+        // A process that survives matters more, and a standby's end explains no failed run.
+        report.hasLostGuard =
+            lastExit.hasLostGuard && unkillableProcess == nil && !history.wasLastRunStandby
         report.hasCheckTimedOut = hasCheckTimedOut
         interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape

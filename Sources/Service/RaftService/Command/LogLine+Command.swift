@@ -208,10 +208,13 @@ extension LogLine {
     }
 
     static func guardLost(running command: String?) -> LogLine {
-        LogLine(
-            .error, "guardLost", [],
+        let event =
             command.map { "the guard of \($0) has ended, so \($0) has ended too" }
-                ?? "the guard has ended; no command was running")
+            ?? "the guard has ended; no command was running"
+        return LogLine(
+            .error, "guardLost", [],
+            "\(event). If nobody has killed raftd-guard, run journalctl -k to see whether the "
+                + "kernel has done so for lack of memory")
     }
 }
 

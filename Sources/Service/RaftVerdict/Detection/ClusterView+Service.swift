@@ -84,7 +84,13 @@ extension ClusterView {
     /// finding therefore stays until a run is proven there. Even as a fault, it holds up no rollout,
     /// or nobody could roll out the fix.
     private var earlierFailureFindings: [Finding] {
+        earlierFailureFindings(forLostGuard: false) + earlierFailureFindings(forLostGuard: true)
+    }
+
+    /// Returns the finding for one kind of failure, because a lost guard needs other advice.
+    private func earlierFailureFindings(forLostGuard hasLostGuard: Bool) -> [Finding] {
         makeFindings(.failedBefore) { peer in
+            guard peer.command?.hasLostGuard == hasLostGuard else { return false }
             guard peer.id != leaderReport?.id, let health = peer.command?.health else {
                 return false
             }
@@ -110,6 +116,8 @@ extension ClusterView {
     /// The findings that say why a failing service does not move to a follower that might work.
     private var passedOverFindings: [Finding] {
         guard leaderServiceFindings.contains(where: { $0.code == .serviceFails }) else { return [] }
+        // After a lost guard, the service stays on the leader whatever the links and options are.
+        guard leaderReport?.command?.isProblemLostGuard != true else { return [] }
         func isPassedOver(for reason: CommandReport.PassOverReason) -> (StateReport) -> Bool {
             { $0.isWillingToLead && $0.command?.passOverReason == reason }
         }

@@ -28,7 +28,7 @@ extension Finding.Code {
     package static let serviceFails = Finding.Code(
         "serviceFails", .outage, causes: [.onSamePeers(.systemdSilent)], label: .failure("failing")
     ) {
-        $0.unitFailureSentence
+        $0.lostGuardSentence ?? $0.unitFailureSentence
             ?? Sentence(
                 "the service on \($0.names) \($0.detail)",
                 remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
@@ -126,6 +126,19 @@ extension Finding.Code {
 }
 
 extension Wording {
+    /// The message for a leader whose guard has died, or `nil` if the service has another problem.
+    ///
+    /// A lost guard does not move the service, so the operator may have to.
+    fileprivate var lostGuardSentence: Sentence? {
+        guard peers.first.flatMap(view.report(of:))?.command?.isProblemLostGuard == true else {
+            return nil
+        }
+        return Sentence(
+            "the service on \(names) \(detail)",
+            remedy:
+                "\(findGuardKiller); if it goes on, move the service with \(.raftctl("transfer"))")
+    }
+
     /// The message for a systemd unit that has ended, or `nil` if the service has another problem.
     ///
     /// The unit's own journal explains such a failure better than that of `raftd`.

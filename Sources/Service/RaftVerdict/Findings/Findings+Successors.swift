@@ -8,9 +8,10 @@ extension Finding.Code {
     package static let noSuccessor = Finding.Code(
         "noSuccessor", .fault, causes: [.onSamePeers(.checkFails, .stillStopping, .systemdSilent)]
     ) {
-        $0.detail.isEmpty
+        let failure = $0.haveLostGuards ? Wording.guardWasKilled : "it fails"
+        return $0.detail.isEmpty
             ? Sentence(
-                "no other peer can start the service, because it fails on \($0.names)",
+                "no other peer can start the service, because \(failure) on \($0.names)",
                 remedy: $0.fixAndRehearse)
             : Sentence(
                 "no other peer can start the service (\($0.detail))", remedy: $0.fixAndTransfer)
@@ -31,11 +32,7 @@ extension Finding.Code {
     package static let failedBefore = Finding.Code(
         "failedBefore", .warning, causes: [.onSamePeers(.noSuccessor)], label: .failure("failed")
     ) {
-        Sentence(
-            $0.finding.severity >= .fault
-                ? "no other machine can take over, because the service failed on \($0.names) when it last ran there"
-                : "\($0.names) \($0.have) not run the service since it failed there",
-            remedy: $0.fixAndRehearse)
+        Sentence($0.earlierFailure, remedy: $0.fixAndRehearse)
     }
 
     /// A follower lacks something that a unit needs, but the start might still provide it.
@@ -109,8 +106,29 @@ extension Wording {
         .raftctl("transfer", "--to", peers.first.map(view.machines.argument) ?? "MACHINE")
     }
 
+    fileprivate static let guardWasKilled = "raftd's guard process was killed"
+
+    /// Whether the last run on each of the finding's machines ended because the guard died.
+    fileprivate var haveLostGuards: Bool {
+        peers.allSatisfy { view.report(of: $0)?.command?.hasLostGuard == true }
+    }
+
+    /// What has happened when the service last ran on the finding's machines.
+    fileprivate var earlierFailure: String {
+        guard finding.severity >= .fault else {
+            let failure = haveLostGuards ? Self.guardWasKilled : "it failed"
+            return "\(names) \(have) not run the service since \(failure) there"
+        }
+        let failure =
+            haveLostGuards
+            ? "\(Self.guardWasKilled) on \(names) when the service last ran there"
+            : "the service failed on \(names) when it last ran there"
+        return "no other machine can take over, because \(failure)"
+    }
+
     fileprivate var fixAndRehearse: Remedy {
         let rehearse = AdvisedCommand.raftctl(["rehearse"] + peers.map(view.machines.argument))
+        if haveLostGuards { return "\(findGuardKiller), and then run \(rehearse)" }
         return addingCheckTimeoutAdvice(
             to: "fix the error in the journal there, and then test the fix with \(rehearse)")
     }

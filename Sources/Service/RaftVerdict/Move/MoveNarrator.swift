@@ -59,6 +59,7 @@ extension FailedRun {
             case .backingOff, .cannotStart, .failingCheck: report.problemDescription
             case _ where report.failedCheck || report.health.blocker == .check: "failed its check"
             // The service has been restarted already.
+            case _ where report.hasLostGuard: CommandReport.lostGuardPhrase
             default: report.lastStatus.map { "exited with status \($0)" }
             }
         return "the service on \(name) \(problem ?? "failed")\(report.checkTimeoutNote)"

@@ -52,6 +52,8 @@ package struct AdvisedCommand: Hashable, Sendable {
         Self(program: .journalctl, arguments: ["-u", unit], machine: .mentioned)
     }
 
+    static let kernelLog = Self(program: .journalctl, arguments: ["-k"], machine: .mentioned)
+
     static let raftdCheck = Self(program: .raftd, arguments: ["--check"], machine: .mentioned)
 
     /// Returns the arguments, followed by `options` if the command needs them to find its cluster.

@@ -8,7 +8,8 @@ extension CommandReport {
     ///
     /// It is `nil` if there is no problem.
     package var problemDescription: String? {
-        switch problem {
+        if isProblemLostGuard { return lostGuardDescription }
+        return switch problem {
         case nil: nil
         case .obstructed: reason?.printable
         case .failsRepeatedly: repeatedFailureDescription
@@ -30,6 +31,14 @@ extension CommandReport {
     /// Advice in parentheses to append to a failure, which is empty unless the check has timed out.
     package var checkTimeoutNote: String {
         hasCheckTimedOut ? " (\(Self.checkTimeoutAdvice))" : ""
+    }
+
+    /// A phrase for a service that has lost its guard.
+    ///
+    /// The earlier failures may have had other causes, so the phrase only counts them.
+    private var lostGuardDescription: String {
+        if let failures { return "\(Self.lostGuardPhrase) (\(failures) failures in a row)" }
+        return Self.lostGuardPhrase + (exits > 1 ? " (\(exits) failures in all)" : "")
     }
 
     /// A phrase for a service in a crash loop, such as `keeps failing with status 1, 3 times in a

@@ -66,6 +66,11 @@ struct Wording {
         return "see \(.script(script, "logs"))"
     }
 
+    /// The first step after the guard process has died on the finding's machines.
+    var findGuardKiller: Remedy {
+        "find out what killed raftd-guard there (\(.kernelLog) shows whether memory ran out)"
+    }
+
     /// Returns the remedy for a failing service, which also names `--check-timeout` if the health
     /// check has timed out on one of the finding's machines.
     func addingCheckTimeoutAdvice(to remedy: Remedy) -> Remedy {
