@@ -299,7 +299,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137
             health: failed runs 0, failed on []
-            history: failed at 1603 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status 137
             info: app was ended by signal 9
             --on-exit restart: hands over

@@ -59,7 +59,7 @@ package enum RunOutcome: Hashable, Sendable {
 
         case .stopped: .init([], downtime: .stopped, then: .carryOn)
         case .failedWhileStopping: .init([.failedRun], downtime: .failed, then: .carryOn)
-        case .killedWhileStopping: .init([], downtime: .failed, then: .carryOn)
+        case .killedWhileStopping: .init([], downtime: .stopped, then: .carryOn)
 
         case .lostLease: .init([.interruption], downtime: .lease, then: .delayIfRepeated)
         case .missedStart: .init([], downtime: .lease, then: .delayIfRepeated)
