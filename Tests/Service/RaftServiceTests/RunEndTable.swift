@@ -264,6 +264,25 @@ extension RunEnd {
             --on-exit exit: hands over, exits with 3
             """),
         RunEnd(
+            "a unit crashes in the retry after a lost guard, and is then stopped", of: .unit,
+            [
+                .runs(1), .guardDies, .report(.ready), .runs(1),
+                .report(.crashed(Term(5), unitCrash)), .transferIsRequested,
+                .ends(.ordered, .status(0)),
+            ],
+            """
+            report: backingOff for 1300 ms, exits 2, status 3, unit app.service, it failed (exit-code)
+            health: failed runs 2, failed on [1, 1], ranks as a failed run
+            history: lostGuard at 1603 ms, stopped at 2903 ms
+            metrics: exits 2, interruptions 0, status 3
+            warning: app ended because raftd's guard process was killed; restarting in 100 ms
+            info: app failed (exit-code)
+            info: app was stopped
+            --on-exit restart: backoff 0 ms, hands over
+            --on-exit resign: backoff 0 ms, hands over
+            --on-exit exit: backoff 0 ms, hands over
+            """),
+        RunEnd(
             "a retry is stopped after it is proven",
             [
                 .runs(1), .ends(.itself, .status(3)), .runs(6), .transferIsRequested,

@@ -32,11 +32,4 @@ struct ExitDescription: Hashable, Sendable {
             UnitFailure(unit: $0.name, event: $0.isPlainExit ? nil : $0.event)
         }
     }
-
-    /// Takes over the exit status of a unit that systemd restarts.
-    mutating func recordUnitCrash(_ end: CommandEnd) {
-        status = end.exit?.shellExitStatus
-        hasFailedCheck = false
-        hasLostGuard = false
-    }
 }

@@ -111,7 +111,7 @@ extension LeaderCommand {
     mutating func handleUnitCrash(_ end: CommandEnd, _ step: inout ServiceStep) {
         guard let run else { return }
         history.recordUnitCrash(in: summary(of: run), at: step.now)
-        lastExit.recordUnitCrash(end)
+        lastExit = ExitDescription(end)
         step.log(.commandEnded(settings, end, then: nil))
     }
 
