@@ -41,6 +41,16 @@ struct ServiceGapTests {
         #expect(gap.until == nil)
     }
 
+    @Test("a new leader that has no guard to start the service records an outage")
+    func noGuard() {
+        var rig = Rig.withService()
+        rig.take([.guardGone, .guardFailed("no memory")])
+        // Unlike `lead()`, this wins the election without making a guard ready.
+        rig.leadOn(for: .seconds(3))
+        #expect(gaps(&rig).first?.cause == .lostGuard)
+        #expect(gaps(&rig).first?.until == nil)
+    }
+
     @Test("a leader keeps only a limited number of outages, so that its reply fits into a datagram")
     func capacity() {
         var rig = Rig.running()

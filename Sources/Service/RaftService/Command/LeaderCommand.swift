@@ -243,16 +243,18 @@ struct LeaderCommand: Hashable, Sendable {
 extension LeaderCommand {
     /// Starts or stops the service so that it runs only while this peer holds the lease.
     ///
-    /// The service starts only if `isWanted` is true. While it runs, each extension of the lease is
-    /// sent to the guard process.
+    /// The service starts only if the peer wants work. While it runs, each extension of the lease
+    /// is sent to the guard process.
     ///
     /// - Returns: What the peer should do if the service cannot be started, and otherwise `nil`.
-    mutating func syncServiceWithLease(
-        of node: RaftNode, isWanted: Bool, _ step: inout ServiceStep
+    mutating func syncServiceWithLease<Machine>(
+        of peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) -> FailureReaction? {
+        let node = peer.node
         lastStartCheck = step.now
         guard let run else {
-            let reaction = isWanted ? startServiceIfPossible(node, &step) : nil
+            let isWanted = peer.wantsWork
+            let reaction = isWanted ? startServiceIfPossible(on: &peer, &step) : nil
             retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &step)
             return reaction
         }
@@ -280,16 +282,20 @@ extension LeaderCommand {
     ///
     /// - Returns: What the peer should do if the start fails because there is no guard process, and
     ///   otherwise `nil`.
-    private mutating func startServiceIfPossible(
-        _ node: RaftNode, _ step: inout ServiceStep
+    private mutating func startServiceIfPossible<Machine>(
+        on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) -> FailureReaction? {
+        let node = peer.node
         guard step.now >= history.backoffEnd,
             let lease = remainingLeaseIfEnoughToStart(of: node, at: step.now)
         else { return nil }
         switch guardState {
         case .starting: return nil
         case .cannotStart(let failure):
-            return handleStartFailure(failure, in: node.durable.term, &step)
+            // The guard may have died while this peer was a follower, which began no outage.
+            let term = node.durable.term
+            peer.report(.ended(.lostGuard, in: term, at: step.now, firstFailedCheck: nil))
+            return handleStartFailure(failure, in: term, &step)
         case .ready where isStartBlockedBySystemd:
             return handleStartFailure(.silentSystemd, in: node.durable.term, &step)
         case .ready where isSystemdSilent: return nil

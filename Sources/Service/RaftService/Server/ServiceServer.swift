@@ -131,9 +131,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.updateHealthCheckGracePolicy(peer.node, &step)
         if command?.manageStandby(on: peer, &step) != true {
             command?.abandonLeaseIfReplaced(on: &peer, &step)
-            applyFailureReaction(
-                command?.syncServiceWithLease(of: peer.node, isWanted: peer.wantsWork, &step), &step
-            )
+            applyFailureReaction(command?.syncServiceWithLease(of: &peer, &step), &step)
         }
         syncPeerAndService(&step)
     }
