@@ -474,8 +474,8 @@ extension RunEnd {
             metrics: exits 1, interruptions 1, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
-            --on-exit resign: backoff 100 ms, no failback for 10000 ms
-            --on-exit exit: hands over, exits with 137
+            --on-exit resign: backoff 100 ms
+            --on-exit exit: backoff 100 ms
             """),
         RunEnd(
             "a stop is ordered at the end of the lease",

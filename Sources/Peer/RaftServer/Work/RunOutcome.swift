@@ -64,8 +64,7 @@ package enum RunOutcome: Hashable, Sendable {
         case .lostLease: .init([.interruption], downtime: .lease, then: .delayIfRepeated)
         case .missedStart: .init([], downtime: .lease, then: .delayIfRepeated)
         case .stoppedAtLeaseEnd: .init([.interruption], downtime: .lease, then: .carryOn)
-        case .killedAtLeaseEnd:
-            .init([.exit, .interruption], downtime: .lease, then: .followExitPolicy)
+        case .killedAtLeaseEnd: .init([.exit, .interruption], downtime: .lease, then: .restart)
 
         case .lostGuard: .init([.exit, .failedRun], downtime: .lostGuard, then: .restart)
         case .lostGuardAtLeaseEnd:

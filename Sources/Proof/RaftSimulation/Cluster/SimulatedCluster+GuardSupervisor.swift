@@ -103,8 +103,19 @@ extension SimulatedCluster {
             statistics[.sickCommands] += 1
         }
         if case .ended(.zero, _) = report { return }
-        guard settings.command?.exitPolicy == .exit else { return }
+        guard settings.command?.exitPolicy == .exit, !isKillAtLeaseEnd(report, at: index) else {
+            return
+        }
         expectDaemonExit(of: index, after: longestHookDelay, peers[index].stallCount)
+    }
+
+    /// Returns whether a report says that the command was killed while its lease was running out.
+    private func isKillAtLeaseEnd(_ report: GuardReport, at index: Int) -> Bool {
+        guard case .ended(_, let end) = report, end.reason == .itself, end.exit == .signal(9) else {
+            return false
+        }
+        let leaseEnd = peers[index].server.serviceLeaseEnd
+        return localTime(of: index) + guardPlan.noticeBeforeEnd >= leaseEnd
     }
 
     /// Simulates an attempt by the daemon to kill the command.
