@@ -29,6 +29,8 @@ final class FakePeers: Sendable {
         /// The peers whose path loses datagrams of more than 1,000 bytes.
         var peersWithNarrowPath: Set<UInt64> = []
         var drained: Set<UInt64> = []
+        /// The peer that an operator has paused, until another one is elected.
+        var paused: UInt64?
         /// Whether a leader that is asked to hand over does so.
         var handsOver = true
         /// The reason that the peers give for refusing every control request.
@@ -264,6 +266,7 @@ extension FakePeers.State {
             NodeID(peer), leader == peer ? .leader : .follower, term,
             leader: leader.map { NodeID($0) })
         report.isDrained = drained.contains(peer)
+        report.isPaused = paused == peer
         report.isDiskFull = fullDisks.contains(peer)
         report.version = version
         report.configuration = digest(of: peer)
@@ -287,6 +290,7 @@ extension FakePeers.State {
         guard handsOver, let old = leader else { return }
         leader = target?.number ?? old % 3 + 1
         term = term + 1
+        if leader != old { paused = nil }
         age = .zero
     }
 

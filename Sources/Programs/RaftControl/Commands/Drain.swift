@@ -72,12 +72,14 @@ extension Command {
                 outcome. The time is added to --timeout.
 
                 Ctrl-C and SIGTERM lift an unfinished drain, and move the service back if a run has
-                failed. The end of an ssh connection does not stop the command.
+                failed. The end of an ssh connection does not stop the command. If somebody runs
+                raftctl pause meanwhile, drain stops, undoes nothing, and says what is still drained.
 
-                Exits with 1 if the peer refuses or still leads, or if the drain was undone. If the
-                time runs out while the service is starting elsewhere and no run has failed, it
-                exits with 0, except with --to or --monitor. With --all, it exits with 0 only if every
-                service is proven elsewhere, and every cluster has a majority without this machine.
+                Exits with 1 if the peer refuses or still leads, if the drain was undone or lifted, or
+                if a pause has stopped it. If the time runs out while the service is starting
+                elsewhere and no run has failed, it exits with 0, except with --to or --monitor. With
+                --all, it exits with 0 only if every service is proven elsewhere, and every cluster
+                has a majority without this machine.
 
                 This command needs the key file. If the cluster has no keys, run it on the peer's
                 own machine.

@@ -27,7 +27,8 @@ extension Command {
                 After a failure, it brings the service back to a working machine before it goes on,
                 and stops if it cannot. A machine that is down, or is known to be unable to run the
                 service, counts as failed without a move. Ctrl-C ends the rehearsal. It moves the
-                service back if a run has just failed, and otherwise prints how to.
+                service back if a run has just failed, and otherwise prints how to. If somebody runs
+                raftctl pause meanwhile, the rehearsal ends, and leaves the service where it is.
 
                 Exits with 0 only if the service worked on every machine, and is back. It refuses
                 with 1 if the service does not work to begin with, or is paused.

@@ -58,12 +58,14 @@ struct Drain {
             .vacate(ids), monitoringFor: monitoringTime,
             context.withDefaultTimeout(context.timeout * 2), client)
         let outcome = driver.run()
-        guard outcome.ending == .proven else {
+        guard outcome.isSuccess, outcome.ending == .proven else {
             throw CommandError(describeFailure(outcome, driver))
         }
         let (newLeader, view) = try client.waitForLeader(until: .now + context.timeout) {
             $1.reasonNotToStop(ids) == nil || context.console.signals?.isInterrupted == true
         }
+        let lifted = ids.filter { view.report(of: $0)?.isDrained == false }
+        guard lifted.isEmpty else { throw CommandError(describeLiftedDrain(of: lifted)) }
         guard let newLeader, view.reasonNotToStop(ids) == nil else {
             let reason = view.reasonNotToStop(ids) ?? view.verdict.summaryWithCause
             throw CommandError("\(subjectAndVerb) drained, but \(reason)")
@@ -103,11 +105,14 @@ extension Drain {
     private var machines: MachineNames { MachineNames(file) }
 
     /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
-    private var subjectAndVerb: String {
-        "\(machines.namesJoinedByAnd(ids)) \(ids.count == 1 ? "is" : "are")"
+    private var subjectAndVerb: String { subjectAndVerb(for: ids) }
+
+    private func subjectAndVerb(for peers: [NodeID]) -> String {
+        "\(machines.namesJoinedByAnd(peers)) \(peers.count == 1 ? "is" : "are")"
     }
 
     private func describeFailure(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
+        if let peer = outcome.pausedPeer { return describePause(of: peer, outcome, driver) }
         let cause = driver.explanation(of: outcome.ending)
         if case .refused = outcome.ending, let host = driver.move.proof?.peer {
             return "the service has moved to \(machines.namesJoinedByAnd([host])), but "
@@ -117,6 +122,12 @@ extension Drain {
             return "\(subjectAndVerb) probably still drained, although \(cause); \(recoveryAdvice)"
         }
         guard outcome.undrained.isEmpty else { return describeUndoneDrain(outcome, driver) }
+        guard outcome.undrainedByOthers.isEmpty else {
+            let isDone = [.proven, .starting, .notHandedOver].contains(outcome.ending)
+            guard isDone else { return describeUndoneDrain(outcome, driver) }
+            return
+                "\(describeLiftedDrain(of: outcome.undrainedByOthers)); see \(file.raftctl("state"))"
+        }
         let isDrained = ids.allSatisfy { driver.view.report(of: $0)?.isDrained == true }
         if case .refused = outcome.ending { return cause }
         // With `--to`, the drain comes only after the proof.
@@ -137,7 +148,7 @@ extension Drain {
         case .notHandedOver:
             return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
                 + "took over within \(driver.duration.inWords); see \(file.raftctl("state"))"
-        case .proven, .starting, .refused, .failed, .displaced, .timedOut, .interrupted:
+        case .proven, .starting, .refused, .failed, .displaced, .timedOut, .interrupted, .paused:
             return "\(subjectAndVerb) drained, but \(cause); \(recoveryAdvice)"
         }
     }
@@ -163,6 +174,46 @@ extension Drain {
                 "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see \(file.raftctl("state"))"
         }
         return "\(undone); to move the service back, run: \(transferCommand(to: origin))"
+    }
+
+    private func describePause(of peer: NodeID, _ outcome: MoveOutcome, _ driver: MoveDriver)
+        -> String
+    {
+        let name = machines.namesJoinedByAnd([peer])
+        let cause = driver.explanation(of: outcome.ending)
+        let headline =
+            outcome.ending == .paused(peer)
+            ? "\(cause), so the command stops and undoes nothing"
+            : "\(cause); then \(name) was paused, so the command undoes nothing more"
+        return "\(headline); \(describeDrains(outcome, duringWorkOn: name))"
+    }
+
+    /// Says which drains a pause has left in force, and how to lift them.
+    private func describeDrains(_ outcome: MoveOutcome, duringWorkOn pausedMachine: String)
+        -> String
+    {
+        var parts: [String] = []
+        if !outcome.undrained.isEmpty {
+            parts.append(
+                "the drain of \(machines.namesJoinedByAnd(outcome.undrained)) was already undone")
+        }
+        if !outcome.undrainedByOthers.isEmpty {
+            parts.append(describeLiftedDrain(of: outcome.undrainedByOthers))
+        }
+        if !outcome.stillDrained.isEmpty {
+            let commands = outcome.stillDrained.map {
+                file.raftctl("undrain", machines.argument(for: $0))
+            }
+            parts.append("\(subjectAndVerb(for: outcome.stillDrained)) still drained")
+            parts.append(
+                "to lift that after the work on \(pausedMachine), run: "
+                    + commands.joined(separator: " && "))
+        }
+        return parts.isEmpty ? "\(subjectAndVerb) not drained" : parts.joined(separator: "; ")
+    }
+
+    private func describeLiftedDrain(of peers: [NodeID]) -> String {
+        "somebody has lifted the drain of \(machines.namesJoinedByAnd(peers))"
     }
 
     /// The advice that tells the user how to bring the service back to the drained machine.

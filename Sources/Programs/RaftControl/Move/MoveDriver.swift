@@ -33,13 +33,14 @@ struct MoveDriver {
     /// Prepares a move whose successor has to be elected within the timeout of `context`.
     init(
         _ goal: ServiceMove.Goal, monitoringFor time: Duration? = nil,
-        alreadyDrained: [NodeID] = [], _ context: CommandContext,
-        _ client: ClusterClient
+        alreadyDrained: [NodeID] = [], pauses: PauseTracker = PauseTracker(),
+        _ context: CommandContext, _ client: ClusterClient
     ) {
         let timeouts = ServiceMove.Timeouts(
             handOver: context.timeout, isExplicit: context.arguments.has(.timeout))
         move = ServiceMove(
-            goal, timeouts, monitoringFor: time, alreadyDrained: alreadyDrained, at: .now)
+            goal, timeouts, monitoringFor: time, alreadyDrained: alreadyDrained, pauses: pauses,
+            at: .now)
         view = ClusterView(of: [], in: client.configuration)
         self.context = context
         self.client = client
@@ -138,6 +139,7 @@ struct MoveDriver {
         case .timedOut:
             "the time ran out, and \(move.failedRuns.last?.sentence(in: view) ?? lastProblem)"
         case .interrupted: "the command was interrupted"
+        case .paused(let peer): "\(view.machines.namesJoinedByAnd([peer])) has been paused"
         }
     }
 }

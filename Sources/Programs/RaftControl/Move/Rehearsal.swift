@@ -23,6 +23,9 @@ struct Rehearsal {
     private let client: ClusterClient
     private var trials: [NodeID: Trial] = [:]
 
+    /// Spans all moves, so that none takes a pause between two of them for an earlier one.
+    private var pauses = PauseTracker()
+
     /// When the service last had a rest from being moved.
     private var lastRest = Instant.now
 
@@ -65,10 +68,18 @@ struct Rehearsal {
         hasService = view.serviceName != nil
         self.context = context
         self.client = client
+        pauses.record(view)
     }
 
     /// Runs the rehearsal, and returns what has gone wrong, or `nil` if nothing has.
     mutating func run() throws -> String? {
+        let problem = try visitAllTargets()
+        // Any other message could advise moving the service in the middle of the operator's work.
+        return pauses.pausedPeer.map(describePause) ?? problem
+    }
+
+    /// Does what `run()` says, but returns `nil` as soon as a peer is paused.
+    private mutating func visitAllTargets() throws -> String? {
         // A run that has only just begun may still fail, and then there is nothing to return to.
         let first = visit(home)
         guard first.outcome.ending == .proven else {
@@ -80,12 +91,14 @@ struct Rehearsal {
             let reason = driver.explanation(of: outcome.ending)
             trials[target] =
                 outcome.ending == .proven ? .works(after: driver.duration) : .fails(reason: reason)
+            if isPaused { return nil }
             if isInterrupted { return "the rehearsal was interrupted; \(wayHome(driver.view))" }
             guard let host = try driver.view.provenLeader ?? awaitProvenLeader() else {
                 return "the rehearsal has stopped, because \(subject) has not come back to a "
                     + "working machine; \(wayHome(driver.view))"
             }
             restIfDue(on: host)
+            if isPaused { return nil }
         }
         let (outcome, driver) = visit(home)
         guard outcome.ending == .proven else {
@@ -99,29 +112,37 @@ struct Rehearsal {
     }
 
     private var isInterrupted: Bool { context.console.signals?.isInterrupted == true }
+    private var isPaused: Bool { pauses.pausedPeer != nil }
 
-    private func visit(_ peer: NodeID) -> (outcome: MoveOutcome, driver: MoveDriver) {
-        var driver = MoveDriver(.visit(peer), context, client)
+    private mutating func visit(_ peer: NodeID) -> (outcome: MoveOutcome, driver: MoveDriver) {
+        var driver = MoveDriver(.visit(peer), pauses: pauses, context, client)
         let outcome = driver.run()
+        pauses = driver.move.pauses
         return (outcome, driver)
     }
 
     /// Polls for a moment, because a single view may just lack a reply.
-    private func awaitProvenLeader() throws -> NodeID? {
-        try client.waitForLeader(until: .now + .seconds(2)) { $1.provenLeader != nil }.leadership?
-            .leader
+    private mutating func awaitProvenLeader() throws -> NodeID? {
+        let (leadership, view) = try client.waitForLeader(until: .now + .seconds(2)) {
+            $1.provenLeader != nil
+        }
+        pauses.record(view)
+        return leadership?.leader
     }
 
     private mutating func restIfDue(on host: NodeID) {
-        guard .now >= lastRest + Self.longestTimeWithoutRest else { return }
+        guard .now >= lastRest + Self.longestTimeWithoutRest, !isPaused else { return }
         context.console.printNotice(
             "leaving the service on \(name(of: host)) for \(Self.restDuration.inWords), so that "
                 + "monitoring does not take the moves for one long outage")
         lastRest = .now + Self.restDuration
-        while .now < lastRest, !isInterrupted {
+        while .now < lastRest, !isInterrupted, !isPaused {
             _ = try? context.withFreshDeadline(atMost: .seconds(1))
                 .sendControlRequest(.stay(on: host), to: host, client)
             Poll.sleep(for: .milliseconds(500))
+            let view = try? client.fetchClusterView(
+                until: .now + .milliseconds(500), isEnough: \.isComplete)
+            if let view { pauses.record(view) }
         }
     }
 }
@@ -143,10 +164,20 @@ extension Rehearsal {
             "\(plan)\nEach move interrupts the service, and real clients reach each machine's data."
     }
 
+    private var transferHomeCommand: String {
+        client.configuration.raftctl("transfer", "--to", machines.argument(for: home))
+    }
+
+    private func describePause(of peer: NodeID) -> String {
+        let headline = "\(name(of: peer)) has been paused, so the rehearsal stops"
+        guard peer != home else { return headline }
+        return "\(headline); to move \(subject) back after the work there, run: "
+            + transferHomeCommand
+    }
+
     private func wayHome(_ view: ClusterView) -> String {
-        let command = client.configuration.raftctl("transfer", "--to", machines.argument(for: home))
         guard view.leaderReport?.id == home, view.leaderReport?.command?.state != .stopping else {
-            return "to move \(subject) back, run: \(command)"
+            return "to move \(subject) back, run: \(transferHomeCommand)"
         }
         return "\(name(of: home)) leads: see \(client.configuration.raftctl("state"))"
     }

@@ -24,6 +24,8 @@ package struct MoveOutcome: Hashable, Sendable {
         /// The time ran out after a failure, or while the service was not even starting.
         case timedOut
         case interrupted
+        /// An operator has paused this peer, so the move has stopped without undoing anything.
+        case paused(NodeID)
     }
 
     package let ending: Ending
@@ -31,12 +33,20 @@ package struct MoveOutcome: Hashable, Sendable {
     /// The peers whose drain this move has lifted again.
     package var undrained: [NodeID] = []
 
-    /// The peers whose drain should have been lifted, but which did not confirm that.
+    /// The peers that stay drained because of a pause, or have not confirmed their undrain.
     package var stillDrained: [NodeID] = []
+
+    /// The peers whose drain somebody else has lifted during the move.
+    package var undrainedByOthers: [NodeID] = []
+
+    /// The peer whose pause has stopped the move, or has stopped its undo.
+    package var pausedPeer: NodeID?
 
     /// The peer on which the service was proven after the move had been given up.
     package var restoredOn: NodeID?
 
     /// Whether a plain `raftctl drain` exits with 0.
-    package var isSuccess: Bool { ending == .proven || ending == .starting }
+    package var isSuccess: Bool {
+        (ending == .proven || ending == .starting) && undrainedByOthers.isEmpty
+    }
 }

@@ -10,8 +10,10 @@ extension ServiceMove {
     /// Undrains the peers that this command has drained, so that the service is free to return.
     mutating func liftDrains(_ outcome: MoveOutcome, at now: Instant) -> Decision {
         var outcome = outcome
-        outcome.undrained = ownDrains.filter(confirmedPeers.contains)
-        outcome.stillDrained = ownDrains.filter { !confirmedPeers.contains($0) }
+        outcome.undrainedByOthers = drains.liftedByOthers
+        let toLift = ownDrains.filter { !outcome.undrainedByOthers.contains($0) }
+        outcome.undrained = toLift.filter(confirmedPeers.contains)
+        outcome.stillDrained = toLift.filter { !confirmedPeers.contains($0) }
         if let next = outcome.stillDrained.first, now < phaseStart + Self.undrainTimeout {
             return .act(.send(.undrain, to: next))
         }
@@ -26,7 +28,7 @@ extension ServiceMove {
         switch ending {
         case .failed, .displaced, .timedOut: true
         case .interrupted: !failedRuns.isEmpty
-        case .proven, .starting, .blocked, .unreachable, .refused, .notHandedOver: false
+        case .proven, .starting, .blocked, .unreachable, .refused, .notHandedOver, .paused: false
         }
     }
 

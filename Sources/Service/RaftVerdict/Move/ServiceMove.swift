@@ -23,6 +23,8 @@ package import RaftWire
 /// worked. If peer 1 were drained, the service would go to peer 3 first.
 ///
 /// With `--monitor`, the phase `monitoring` comes last before a success.
+///
+/// If an operator pauses a peer, the move finishes at once, whatever its phase. See ``PauseTracker``.
 package struct ServiceMove: Sendable {
     package enum Goal: Hashable, Sendable {
         /// Drains these peers, and lets the cluster choose where the service goes.
@@ -99,6 +101,8 @@ package struct ServiceMove: Sendable {
     private var handOverDeadline: ServiceDeadline
     var proofDeadline: ProofDeadline
     private(set) var tally = FailureTally()
+    package private(set) var pauses: PauseTracker
+    private(set) var drains: DrainTracker
     private(set) var isInterrupted = false
 
     /// The peer that the service is leaving, if the service worked there.
@@ -133,14 +137,17 @@ package struct ServiceMove: Sendable {
 
     /// Creates a move.
     ///
-    /// `alreadyDrained` has the peers that the same command has just drained by itself.
+    /// `alreadyDrained` has the peers that the same command has just drained by itself, and `pauses`
+    /// has what that command has seen before this move.
     package init(
         _ goal: Goal, _ timeouts: Timeouts, monitoringFor monitoringTime: Duration? = nil,
-        alreadyDrained: [NodeID] = [], at now: Instant
+        alreadyDrained: [NodeID] = [], pauses: PauseTracker = PauseTracker(), at now: Instant
     ) {
         self.monitoringTime = monitoringTime
         self.goal = goal
         self.timeouts = timeouts
+        self.pauses = pauses
+        drains = DrainTracker(of: goal.peersToDrain, alreadyDrained: alreadyDrained)
         ownDrains = alreadyDrained
         lastAgreement = now
         lastContact = now
@@ -161,23 +168,45 @@ package struct ServiceMove: Sendable {
             return assertionFailure("each request has at most one reply")
         }
         lastRefusal = reply.isAccepted ? nil : reply
-        if reply.isAccepted { confirmedPeers.append(recipient) }
+        guard reply.isAccepted else { return }
+        confirmedPeers.append(recipient)
+        drains.recordAcceptance(by: recipient)
     }
 
     /// Returns what to do next, given a view that was fetched after the previous action.
     package mutating func step(_ view: ClusterView, at now: Instant) -> Action {
         if phase == .checking { tally = FailureTally() }
         tally.record(view, at: now)
+        drains.record(view)
+        pauses.record(view)
         if view.leaderReport != nil { lastAgreement = now }
+        if let peer = pauses.pausedPeer { enter(.finished(outcome(afterPauseOf: peer)), at: now) }
         while true {
             switch decide(view, at: now) {
             case .enter(let next): enter(next, at: now)
             case .act(let action):
                 assertInvariants(before: action)
-                if case .send(_, let recipient) = action { lastRecipient = recipient }
+                if case .send(let query, let recipient) = action {
+                    lastRecipient = recipient
+                    drains.recordRequest(query, to: recipient)
+                }
                 return action
             }
         }
+    }
+
+    /// Returns how things stand when a pause stops the move, or stops its undo.
+    private func outcome(afterPauseOf peer: NodeID) -> MoveOutcome {
+        let ending: MoveOutcome.Ending =
+            switch phase {
+            case .checking, .requesting, .handingOver, .proving, .draining, .monitoring:
+                .paused(peer)
+            case .lifting(let outcome), .returning(let outcome, _), .finished(let outcome):
+                outcome.ending
+            }
+        return MoveOutcome(
+            ending: ending, undrained: drains.liftedByMove, stillDrained: drains.stillDrained,
+            undrainedByOthers: drains.liftedByOthers, pausedPeer: peer)
     }
 
     /// What a phase makes of a view: an action for the caller, or a later phase that gets the same
@@ -229,7 +258,7 @@ package struct ServiceMove: Sendable {
 extension ServiceMove {
     /// Ends the move, and leaves any drain in place.
     func finish(_ ending: MoveOutcome.Ending) -> Decision {
-        .enter(.finished(MoveOutcome(ending: ending)))
+        .enter(.finished(MoveOutcome(ending: ending, undrainedByOthers: drains.liftedByOthers)))
     }
 
     /// Ends the move, and undoes it.

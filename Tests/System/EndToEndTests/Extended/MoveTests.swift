@@ -6,7 +6,7 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Signals during a drain")
+    @Suite("Signals and pauses during a drain")
     struct MoveTests {
         @Test(
             "SIGINT and SIGTERM lift an unfinished drain, and SIGHUP does not end it", .long,
@@ -40,6 +40,34 @@ extension RealProcesses {
             #expect(drain.error.contains("asking peer \(leader) to hand over"))
             let state = try CompletedProgram(raftctl, ["state"] + options)
             #expect(state.output.contains("is drained") == isIgnored)
+        }
+
+        @Test("a drain yields to a pause of the successor, and stays in force", .long)
+        func pauseDuringDrain() throws {
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
+            // The successor's service plays the second operator, who thereby acts during the trial.
+            plan.arguments = [
+                "--", "/bin/sh", "-c", "[ -e pause ] && . ./pause; pwd >ready; exec sleep 600",
+            ]
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
+            let leader = try cluster.waitForLeader().leader
+            let directory = try cluster.waitForCondition("the service", upTo: .seconds(10)) { _ in
+                let text: String? = cluster.directory.read("ready")
+                return text?.split(separator: "\n").first
+            }
+            let options = ["--config", cluster.configurationPath, "--timeout", "20s"]
+            let pause = ([raftctl, "pause"] + options).map { "'\($0)'" }.joined(separator: " ")
+            try FileUtilities.write(pause, to: "\(directory)/pause")
+            let drain = try CompletedProgram(
+                raftctl, ["drain", "\(leader)", "--monitor", "30s"] + options)
+            #expect(drain.exit == .status(1))
+            #expect(drain.error.contains("has been paused"), "\(drain.error)")
+            #expect(drain.error.contains("raftctl undrain \(leader)"))
+            let state = try CompletedProgram(raftctl, ["state"] + options).output
+            #expect(state.contains("peer \(leader) is drained") && state.contains("is paused"))
         }
     }
 }
