@@ -34,19 +34,9 @@ extension SimulatedOperator {
     /// Gives the followers defects, drains the machine that runs the service, and checks the state
     /// in which the drain leaves the service.
     mutating func verifyDrain(of host: Int) {
-        let workingInFour = generator.pick([0, 0, 2, 4])
-        for index in peers.indices where index != host {
-            assignRandomDefect(to: index, works: generator.number(below: 4) < workingInFour)
-        }
-        cluster.run(for: .milliseconds(generator.number(below: 2_000)))
-        // A peer of higher priority may have taken over in the meantime.
-        guard cluster.hostsService(host), cluster.hasProvenService else { return }
-        let scenario = DrainScenario(
-            followers: eligibleMachines.filter { $0 != host }, using: &generator)
+        guard let scenario = prepareDrain(of: host) else { return }
         let start = now
-        cluster.record(.custom(.trial, "is drained: \(scenario)"), at: host)
         guard let outcome = runDrain(of: host, scenario) else { return }
-        cluster.record(.custom(.trial, "'s drain ends as \(outcome.ending)"), at: host)
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
         if let target = scenario.target {
             verifyTrial(on: target, from: host, since: start, outcome)
@@ -63,6 +53,21 @@ extension SimulatedOperator {
         if outcome.restoredOn == peers[host].id {
             verifyCheckFailsWithoutSpare(for: host, since: start)
         }
+    }
+
+    /// Gives the followers defects, and chooses how to drain `host` if it still runs the service.
+    mutating func prepareDrain(of host: Int) -> DrainScenario? {
+        let workingInFour = generator.pick([0, 0, 2, 4])
+        for index in peers.indices where index != host {
+            assignRandomDefect(to: index, works: generator.number(below: 4) < workingInFour)
+        }
+        cluster.run(for: .milliseconds(generator.number(below: 2_000)))
+        // A peer of higher priority may have taken over in the meantime.
+        guard cluster.hostsService(host), cluster.hasProvenService else { return nil }
+        let scenario = DrainScenario(
+            followers: eligibleMachines.filter { $0 != host }, using: &generator)
+        cluster.record(.custom(.trial, "is drained: \(scenario)"), at: host)
+        return scenario
     }
 
     /// Checks that `drain --to` has tried one machine, and has cost no more than that one try.

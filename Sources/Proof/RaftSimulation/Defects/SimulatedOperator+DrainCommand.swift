@@ -7,7 +7,12 @@ internal import RaftWire
 // The counterpart of `MoveDriver` in `raftctl`, which sends the requests of a `ServiceMove`.
 extension SimulatedOperator {
     /// Drains a leader as `raftctl drain` does, and returns the outcome, or `nil` after a violation.
-    mutating func runDrain(of host: Int, _ scenario: DrainScenario) -> MoveOutcome? {
+    ///
+    /// `afterEachStep` lets somebody else act before the command fetches its next view.
+    mutating func runDrain(
+        of host: Int, _ scenario: DrainScenario,
+        afterEachStep: (inout Self, ServiceMove.Phase) -> Void = { _, _ in }
+    ) -> MoveOutcome? {
         let file = clientFile
         let signalTime = scenario.signalDelay.map { now + $0.microseconds } ?? .never
         // One attempt may be under way at the deadline, and another brings the service back.
@@ -23,8 +28,11 @@ extension SimulatedOperator {
             switch move.step(view, at: clientTime) {
             case .send(let query, let peer): send(query, to: peer, for: &move, scenario)
             case .wait: cluster.run(for: ServiceMove.pollInterval)
-            case .finish(let outcome): return outcome
+            case .finish(let outcome):
+                cluster.record(.custom(.trial, "'s drain ends as \(outcome.ending)"), at: host)
+                return outcome
             }
+            afterEachStep(&self, move.phase)
         }
         if hasNoViolations { cluster.reportViolation("its drain never ends", by: host) }
         return nil
@@ -43,6 +51,7 @@ extension SimulatedOperator {
     private mutating func send(
         _ query: Query, to peer: NodeID, for move: inout ServiceMove, _ scenario: DrainScenario
     ) {
+        verifyRequestRespectsPause(query, to: peer)
         if let reply = request(query, from: peer.index, isLossy: scenario.isLossy)?.controlReply {
             move.handleReply(reply)
             if reply.isAccepted, move.phase == .requesting { return }

@@ -138,6 +138,7 @@ package struct Simulation: Hashable, Sendable {
         if checksVerdict { run.monitorVerdict(of: run.clientFile) }
         for _ in 0..<2 { run.verifyServiceDespiteDefects() }
         if checksVerdict { run.verifyVerdictRecovers() }
+        run.verifyDrainYieldsToPause()
         run.verifyServiceDespiteSilentSystemd()
         return run.cluster
     }
