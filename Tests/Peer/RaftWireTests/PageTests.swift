@@ -82,14 +82,16 @@ struct PageTests {
         #expect(page.changes[0].downtimes.last == change.downtimes.last)
     }
 
-    @Test("a lost guard is sent with a cause that an earlier release reads as a failure")
-    func lostGuard() throws {
+    @Test(
+        "a lost guard or a silent systemd is sent so that an earlier release reads a failure",
+        arguments: [ServiceDowntime.Cause.lostGuard, .systemdSilent])
+    func flaggedCause(_ cause: ServiceDowntime.Cause) throws {
         var change = changes[0]
-        change.downtimes = [ServiceDowntime(.lostGuard, from: .seconds(1))]
+        change.downtimes = [ServiceDowntime(cause, from: .seconds(1))]
         let bytes = try codec.encodeLeaderChangePage(
             [change], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         let text = String(decoding: bytes, as: UTF8.self)
-        #expect(text.contains(#"{"cause":"failed","lostGuard":true,"from":1000}"#))
+        #expect(text.contains(#"{"cause":"failed","\#(cause.rawValue)":true,"from":1000}"#))
         guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
             Issue.record("no history")
             return

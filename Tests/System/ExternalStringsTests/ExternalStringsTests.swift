@@ -194,7 +194,8 @@ private let pinnedStrings: [Strings] = [
         CommandReport.State.self,
         ["idle", "starting", "running", "stopping", "backing-off", "cannot-start", "failing-check"]),
     Strings(DiskFault.self, ["readOnly", "unwritable", "rewritten", "damaged"]),
-    Strings(ServiceDowntime.Cause.self, ["failed", "lease", "stopped", "lostGuard"]),
+    Strings(
+        ServiceDowntime.Cause.self, ["failed", "lease", "stopped", "lostGuard", "systemdSilent"]),
     Strings(StateReport.Role.self, ["follower", "candidate", "leader"]),
     Strings(StateReport.StateMachineFault.self, ["blocked", "warming", "snapshotFails"]),
 ]

@@ -88,6 +88,7 @@ def a_dead_service_leaves_a_silent_leader(site):
     with silenced(leader):
         kill_processes(leader, "nginx")
         verify_takeover(site, leader)
+        site.prints(leader, "raftctl history", f"systemd did not answer on {leader.name}")
     verify_recovery(site, leader)
 
 

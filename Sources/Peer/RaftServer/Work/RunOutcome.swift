@@ -55,7 +55,7 @@ package enum RunOutcome: Hashable, Sendable {
         case .restartedBySystemd: .init([.exit, .failedRun], downtime: nil, then: .carryOn)
         case .lostAddress: .init([.failedRun], downtime: .failed, then: .handOver)
         case .machineShutDown: .init([.disqualification], downtime: .stopped, then: .handOver)
-        case .lostSystemd: .init([], downtime: .failed, then: .carryOn)
+        case .lostSystemd: .init([], downtime: .systemdSilent, then: .carryOn)
 
         case .stopped: .init([], downtime: .stopped, then: .carryOn)
         case .failedWhileStopping: .init([.failedRun], downtime: .failed, then: .carryOn)

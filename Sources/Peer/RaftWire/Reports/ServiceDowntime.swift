@@ -4,9 +4,11 @@ package struct ServiceDowntime: Hashable, Sendable {
         case failed, lease, stopped
         /// The guard process has died, which ends the service.
         case lostGuard
+        /// The units have no process, and systemd does not answer.
+        case systemdSilent
 
         /// Whether something on the leader's machine has gone wrong, and may do so again at once.
-        package var isFailure: Bool { self == .failed || self == .lostGuard }
+        package var isFailure: Bool { self != .lease && self != .stopped }
     }
 
     /// How long a restarted service must stay up to count as restored.
@@ -39,19 +41,22 @@ package struct ServiceDowntime: Hashable, Sendable {
 }
 
 // An earlier release reads an unknown cause as `stopped`, which would make a lost guard look like a
-// planned stop. So that cause is sent as `failed`, with a flag.
+// planned stop. So such a cause is sent as `failed`, with a flag of its own name.
 extension ServiceDowntime: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
-        let cause = Cause(rawValue: try fields.text("cause")) ?? .stopped
+        var cause = Cause(rawValue: try fields.text("cause")) ?? .stopped
+        if try fields.flagIfPresent("lostGuard") { cause = .lostGuard }
+        if try fields.flagIfPresent("systemdSilent") { cause = .systemdSilent }
         self.init(
-            try fields.flagIfPresent("lostGuard") ? .lostGuard : cause,
+            cause,
             from: try fields.milliseconds("from"), until: try fields.millisecondsIfPresent("until"),
             isFromFailedCheck: try fields.flagIfPresent("check"))
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
-        fields.write((cause == .lostGuard ? .failed : cause).rawValue, "cause")
+        fields.write((cause.isFailure ? .failed : cause).rawValue, "cause")
         fields.writeIfSet(cause == .lostGuard, "lostGuard")
+        fields.writeIfSet(cause == .systemdSilent, "systemdSilent")
         try fields.write(from, "from")
         try fields.writeIfPresent(until, "until")
         fields.writeIfSet(isFromFailedCheck, "check")

@@ -170,8 +170,9 @@ extension Raftctl {
               atLeast. gaveWay means that the previous leader could not reach a majority in time.
               In that case, or if the service or its guard failed before, why has a sentence about
               it. gaps lists the gaps under this leader, each with since, milliseconds, isOver, why
-              and cause (failed, lease, stopped or lostGuard). fromFailedCheck means that the gap
-              without the service counts from the first of the failed health checks that ended it.
+              and cause (failed, lease, stopped, lostGuard or systemdSilent). fromFailedCheck means
+              that the gap without the service counts from the first of the failed health checks
+              that ended it.
             raftctl get, put, delete, export
               key and revision. Commands that read also print value, or value64 (Base64) if the
               value is not valid UTF-8.

@@ -126,6 +126,7 @@ extension ServiceDowntime.Cause {
         case .lease: "a lapsed lease ended the service"
         case .stopped: "raftd stopped the service"
         case .lostGuard: "raftd's guard process was killed"
+        case .systemdSilent: "systemd did not answer"
         }
     }
 }

@@ -3,7 +3,7 @@ internal import RaftGuard
 internal import RaftService
 internal import RaftWire
 
-// The last test of `raftsim --defects --resources`. If systemd falls silent, the service must move
+// A test of `raftsim --defects --resources`. If systemd falls silent, the service must move
 // when nothing is running on that machine, and must stay in every other case.
 extension SimulatedOperator {
     /// How soon another machine must run the service, in microseconds.
@@ -42,6 +42,8 @@ extension SimulatedOperator {
         cluster.silenceSystemd(of: host)
         cluster.setDefect(.failsCheck, at: host)
         verifyNothingStarts(except: host)
+        cluster.wakeSystemd(of: host)
+        cluster.peers[host].unit.isSpared = false
     }
 
     private mutating func verifyPausedServiceStays(on host: Int) {
@@ -51,6 +53,8 @@ extension SimulatedOperator {
         cluster.runForAFewSeconds()
         silenceSystemdDuringQuery(of: host)
         verifyNothingStarts(except: host)
+        cluster.wakeSystemd(of: host)
+        cluster.sendQuery(.pause(false), to: host)
     }
 
     private mutating func silenceSystemdDuringQuery(of index: Int) {

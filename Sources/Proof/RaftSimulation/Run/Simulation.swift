@@ -138,8 +138,8 @@ package struct Simulation: Hashable, Sendable {
         if checksVerdict { run.monitorVerdict(of: run.clientFile) }
         for _ in 0..<2 { run.verifyServiceDespiteDefects() }
         if checksVerdict { run.verifyVerdictRecovers() }
-        run.verifyDrainYieldsToPause()
         run.verifyServiceDespiteSilentSystemd()
+        run.verifyDrainYieldsToPause()
         return run.cluster
     }
 
