@@ -206,8 +206,10 @@ struct CommandChecker: Sendable {
 
     /// Checks that a leader has stopped its service and released the floating address before it
     /// orders another peer to take over.
-    func checkServiceStoppedBeforeHandOver(_ index: Int) -> [String] {
-        if addressHolders.contains(index) {
+    ///
+    /// If the successor has to wait for the lease, the address may stay until the lease ends.
+    func checkServiceStoppedBeforeHandOver(_ index: Int, keepsLease: Bool = false) -> [String] {
+        if addressHolders.contains(index), !keepsLease {
             return ["it hands over while it has the floating address"]
         }
         return leaseEnds[index] != nil || unitHolders.contains(index)

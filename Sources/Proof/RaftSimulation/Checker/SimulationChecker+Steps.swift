@@ -179,8 +179,9 @@ extension SimulationChecker {
                 for: envelope.to, by: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
-        case .timeoutNow:
-            violations += commands.checkServiceStoppedBeforeHandOver(index)
+        case .timeoutNow(let order):
+            let keepsLease = order.lease == nil && peers[index].server.peer.work.state == .stuck
+            violations += commands.checkServiceStoppedBeforeHandOver(index, keepsLease: keepsLease)
             if peers[index].isCleaningUp, peers[index].server.peer.work.state != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardProcess?.logic.isRetryingCleanup != true
