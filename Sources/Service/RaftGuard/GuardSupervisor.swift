@@ -178,6 +178,8 @@ package struct GuardSupervisor: Hashable, Sendable {
             if units.handle(event, at: now) == .gone {
                 return (units.mayHaveLeftWork ? [.report(.workMayRemain)] : []) + [.killLeftovers]
             }
+            // Clients must not see the service as running during a wait for systemd.
+            if case .searched = event, !units.haveEnded { return [.report(.deactivating)] }
             return units.areOnlySparedUnitsLeft && !wasSparing ? [.report(.deactivating)] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return forwardOrder(order, at: now)

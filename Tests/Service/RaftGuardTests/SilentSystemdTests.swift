@@ -122,6 +122,8 @@ struct SilentSystemdTests {
         let now = instant(wasSilenceReported ? 0 : 10_000)
         actions += supervisor.handle(.clockAdvanced, at: now)
         #expect(actions.contains(.report(.systemd(isSilent: true))))
+        let search = GuardSupervisor.Input.unit(.searched(mayHaveWork: true))
+        #expect(supervisor.handle(search, at: now) == [.report(.deactivating)])
         #expect(supervisor.handle(.leftoversGone, at: now) == [])
         _ = supervisor.handle(.unit(.searched(mayHaveWork: false)), at: now)
         #expect(supervisor.handle(.leftoversGone, at: now) == [.reportGone])

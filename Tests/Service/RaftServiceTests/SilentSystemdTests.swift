@@ -16,7 +16,11 @@ struct SilentSystemdTests {
         rig.leadOn(for: .seconds(10))
         if isPaused { _ = rig.sendControlRequest(.pause(true)) }
         rig.take(.guardReport(.systemd(isSilent: true)))
-        rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .silentSystemd))))
+        // A paused guard does not give up, but it may be killed.
+        let end = CommandEnd(nil, because: .silentSystemd)
+        let inputs: [ServiceInput] =
+            isPaused ? [.guardGone, .guardReport(.ready)] : [.guardReport(.ended(Term(5), end))]
+        for input in inputs { rig.take(input) }
         return rig
     }
 
@@ -45,7 +49,7 @@ struct SilentSystemdTests {
         var rig = leaderWithoutRun(.resign)
         rig.run(for: .seconds(60))
         #expect(rig.server.node.host.fitness.mustNotPreempt)
-        #expect(rig.server.node.host.fitness.rank == .failed(Term(5)))
+        #expect(rig.server.node.host.fitness.rank == .lastResort)
         rig.take(.guardReport(.systemd(isSilent: false)))
         #expect(rig.server.node.host.fitness == Fitness())
         #expect(rig.state()?.command?.problem == nil)

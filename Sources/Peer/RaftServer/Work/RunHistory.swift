@@ -187,7 +187,8 @@ extension RunHistory {
         }
         guard !isStandby else { return }
         if outcome.counts(as: .failedRun) {
-            let failure = Fitness.ServiceFailure(outcome == .failedStart ? .start : .run, in: term)
+            let isStart = outcome == .failedStart || outcome == .lostSystemd
+            let failure = Fitness.ServiceFailure(isStart ? .start : .run, in: term)
             healthTracker.handle(.failed(failure), at: now)
         } else if outcome.counts(as: .disqualification) {
             disqualify(in: term, at: now)

@@ -19,7 +19,9 @@ package enum RunOutcome: Hashable, Sendable {
     case lostAddress
     /// systemd has stopped the service, because the machine is shutting down.
     case machineShutDown
-    /// The units have no process, and systemd does not answer. The next start fails for that reason.
+    /// The units have no process, and systemd does not answer.
+    ///
+    /// This counts as a failed start, which the peer forgets when systemd answers again.
     case lostSystemd
 
     /// The work has obeyed an order to stop.
@@ -55,7 +57,7 @@ package enum RunOutcome: Hashable, Sendable {
         case .restartedBySystemd: .init([.exit, .failedRun], downtime: nil, then: .carryOn)
         case .lostAddress: .init([.failedRun], downtime: .failed, then: .handOver)
         case .machineShutDown: .init([.disqualification], downtime: .stopped, then: .handOver)
-        case .lostSystemd: .init([], downtime: .systemdSilent, then: .carryOn)
+        case .lostSystemd: .init([.failedRun], downtime: .systemdSilent, then: .handOver)
 
         case .stopped: .init([], downtime: .stopped, then: .carryOn)
         case .failedWhileStopping: .init([.failedRun], downtime: .failed, then: .carryOn)

@@ -182,8 +182,6 @@ enum StartFailure: Hashable, Sendable, CustomStringConvertible {
     /// The guard process, which starts the service, could not be started itself, for the given
     /// reason.
     case unguarded(String)
-    /// systemd, which starts the service's units, does not answer.
-    case silentSystemd
 
     /// A description of the failure for the log and for `raftctl`.
     ///
@@ -199,7 +197,6 @@ enum StartFailure: Hashable, Sendable, CustomStringConvertible {
         case .refused(20, _): "a part of its path is not a directory"
         case .refused(let errno, _): "system error \(errno)"
         case .unguarded(let reason): "its guard cannot be started: \(reason)"
-        case .silentSystemd: "systemd does not answer"
         }
     }
 }

@@ -28,7 +28,9 @@ extension LeaderCommand {
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
         let lastPassingTerm = machineHealthCheck?.lastPassingTerm ?? .zero
         var fitness = health(on: peer, at: now).fitness(lastPassingTerm: lastPassingTerm)
-        if now < history.unpreferredUntil { fitness.mustNotPreempt = true }
+        // A missing program is still worth a try, but here even a peer with a failure is better.
+        if isStartBlockedBySystemd, networkProblem == nil { fitness = .unableToRunService(.stuck) }
+        if now < history.unpreferredUntil || isSystemdSilent { fitness.mustNotPreempt = true }
         return fitness
     }
 

@@ -101,10 +101,7 @@ extension LeaderCommand {
         }
         loggedStartFailure = failure
         enterPhase(.cannotStart(failure), at: step.now)
-        // After an exit, nothing would kill the units when systemd wakes up. A leader that cannot
-        // start the service hands over under any policy.
-        let policy = failure == .silentSystemd ? .restart : exitPolicy(after: .failedStart)
-        return reaction(under: policy, status: 127, at: step.now)
+        return reaction(under: exitPolicy(after: .failedStart), status: 127, at: step.now)
     }
 
     /// Records and logs the crash of a unit that systemd restarts by itself.

@@ -296,8 +296,6 @@ extension LeaderCommand {
             let term = node.durable.term
             peer.report(.ended(.lostGuard, in: term, at: step.now, firstFailedCheck: nil))
             return handleStartFailure(failure, in: term, &step)
-        case .ready where isStartBlockedBySystemd:
-            return handleStartFailure(.silentSystemd, in: node.durable.term, &step)
         case .ready where isSystemdSilent: return nil
         case .ready:
             guard failedCleanup?.hasFinishedAttempt(for: .serviceStart(node.durable.term)) != false

@@ -48,21 +48,24 @@ extension LeaderCommand {
     ///
     /// It is `nil` if there is no known reason, or if the service is running here anyway.
     var startBlocker: String? {
-        guard run == nil else { return nil }
-        return isStartBlockedBySystemd ? "\(StartFailure.silentSystemd)" : inspection.startBlocker
+        if isStartBlockedBySystemd { return "systemd does not answer" }
+        return run == nil ? inspection.startBlocker : nil
     }
 
-    /// Whether a start would fail because systemd is silent.
+    /// Whether this peer must leave the service to another one, because systemd is silent.
     ///
     /// A paused peer starts nothing anyway, and must not hand the service over.
-    var isStartBlockedBySystemd: Bool { isSystemdSilent && !isPaused }
+    var isStartBlockedBySystemd: Bool { isSystemdSilent && run == nil && !isPaused }
 
     /// Records and logs that systemd has fallen silent, or answers again.
     mutating func updateSystemdStatus(isSilent: Bool, _ step: inout ServiceStep) {
         guard isSilent != isSystemdSilent else { return }
         isSystemdSilent = isSilent
         step.log(isSilent ? .systemdSilent(settings.name) : .systemdAnswers)
-        if !isSilent, phase == .cannotStart(.silentSystemd) { forgetFailedStart(at: step.now) }
+        // Any other failed start has the phase `cannotStart`.
+        if !isSilent, phase == .backingOff, history.health.failure?.reason == .start {
+            forgetFailedStart(at: step.now)
+        }
     }
 
     /// Stores the findings of a new inspection, and logs when the service's start becomes blocked
