@@ -29,7 +29,7 @@ extension SimulatedOperator {
         }
         if peers.count > 1, generator.oneIn(2) {
             verifyDrain(of: host)
-        } else if generator.oneIn(5) {
+        } else if generator.oneIn(5), cluster.guardPlan.service != .nothing {
             verifySharedCauseBlamesNoSpare()
         } else {
             verifyServiceMovesToWorkingMachine()
