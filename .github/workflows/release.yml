@@ -25,7 +25,7 @@ jobs:
       image: swift:6.3-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - name: Test on this architecture too
         env:
@@ -41,7 +41,7 @@ jobs:
       - name: Check that the tag is the version of the programs
         run: test -e "raft_${GITHUB_REF_NAME#v}_$(dpkg --print-architecture).deb"
       - run: ./run-cluster.sh package --from "$(swift build -c release --show-bin-path)" "raft-${GITHUB_REF_NAME#v}-linux-$(uname -m).tar.gz"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}
           path: raft[-_]*
@@ -53,8 +53,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v7
         with:
           path: files
           merge-multiple: true

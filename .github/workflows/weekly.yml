@@ -15,7 +15,7 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - id: list
         name: List the steps with planted bugs
         run: echo "steps=$(.ci/run --list | grep '^bugs-' | jq --raw-input . | jq --compact-output --slurp .)" >>"$GITHUB_OUTPUT"
@@ -33,7 +33,7 @@ jobs:
       # Some bugs are caught by tests that mount file systems or trace processes.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run ${{ matrix.step }}
 
@@ -43,7 +43,7 @@ jobs:
       image: swift:6.3-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run fresh-seeds
 
@@ -54,7 +54,7 @@ jobs:
       image: swift:latest
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: swift --version
       - name: Run the first command of the README, and kill the leader
         run: |
