@@ -136,4 +136,57 @@ import Testing
         #expect(
             supervisor.handle(.leftoversGone, at: instant(2_000)) == [.releaseAddress, .reportGone])
     }
+
+    @Test("only the first confirmation of an unchanged floating address leads to an announcement")
+    func unchangedAddress() {
+        var rig = GuardRig(GuardPlan(service: .nothing, holdsAddress: true))
+        let held = GuardAction.report(.address(isHeld: true))
+        let started = GuardAction.report(.started(Term(7), process: 0))
+        rig.order(.start(Term(7), leaseUntil: instant(60_000)))
+        #expect(rig.handle(.addressHeld(isNew: false)) == [.announceAddress, held, started])
+        rig.advance(to: 6_000)
+        #expect(rig.handle(.addressHeld(isNew: false)) == [held])
+
+        rig.order(.stop(by: instant(9_000)))
+        let end = CommandEnd(.status(0), because: .ordered)
+        #expect(rig.handle(.descendantsGone) == release + [.report(.ended(Term(7), end))])
+    }
+
+    @Test("a start that fails or comes too late gives the floating address back")
+    func abortedStart() {
+        let held: [GuardAction] = [.announceAddress, .report(.address(isHeld: true))]
+        let tooLate = [GuardAction.report(.ended(Term(7), CommandEnd(nil, because: .lease)))]
+        let cannotStart = [GuardAction.report(.cannotStart(Term(7), errno: 2))]
+        let cases: [(addedAt: UInt64, actions: [GuardAction])] = [
+            (239, held + [.spawn(.command, Term(7))] + release + cannotStart),
+            (240, held + release + tooLate),
+            (290, release + tooLate),
+        ]
+        for (addedAt, expected) in cases {
+            var rig = GuardRig(GuardPlan(holdsAddress: true))
+            rig.order(.start(Term(7), leaseUntil: instant(300)))
+            rig.freeze(until: addedAt)
+            var actions = rig.handle(.addressHeld(isNew: true))
+            actions += rig.handle(.spawnFailed(.command, errno: 2))
+            #expect(actions == expected && !rig.subject.isBusy, "\(addedAt) ms: \(actions)")
+        }
+    }
+
+    @Test(
+        "a lost floating address is released at once, and ends the run", arguments: [false, true])
+    func lostAddress(isStopping: Bool) {
+        var rig = holder(until: 60_000)
+        if isStopping { rig.order(.stop(by: instant(50_000))) }
+        rig.handle(.addressRefused("no eth0"))
+        rig.advance(to: 250)
+        #expect(
+            rig.handle(.addressRefused("no eth0")) == release + (isStopping ? [] : [.terminateAll]))
+
+        rig.handle(.taskEnded(.command, .status(0)))
+        let end =
+            isStopping
+            ? CommandEnd(.status(0), because: .ordered)
+            : CommandEnd(.status(0), because: .address, cause: "was ended: no eth0")
+        #expect(rig.handle(.descendantsGone) == [.report(.ended(Term(7), end))])
+    }
 }

@@ -117,4 +117,49 @@ import Testing
         runChecks(5, status: 1)
         #expect(reports == [])
     }
+
+    @Test(
+        "an order to keep the grace period applies to a running service", arguments: [true, false])
+    mutating func keptLater(isOn: Bool) {
+        start(.command)
+        rig.order(.keepFullGracePeriod(isOn))
+        runChecks(1, status: 0)
+        runChecks(1, status: 1)
+        #expect(reports == ["1: pass", isOn ? "2: fail 0" : "2: fail 1"])
+    }
+
+    @Test("a new grace period forgets the failures and the withdrawn order of the previous one")
+    mutating func freshGracePeriod() {
+        start(.unit, keepingGrace: true)
+        rig.order(.keepFullGracePeriod(false))
+        showUnit(.active, process: 813)
+        runChecks(1, status: 0)
+        runChecks(2, status: 1)
+        showUnit(.active, process: 814)
+        runChecks(20, status: 1)
+        #expect(reports == ["1: pass", "2: fail 1", "3: fail 2", "23: fail 1"])
+    }
+
+    @Test("a check that ends during a pause is ignored", arguments: [0, 1] as [UInt32])
+    mutating func endDuringPause(status: UInt32) {
+        rig = GuardRig(GuardPlan(check: HealthCheckPlan(startupGrace: .zero)))
+        rig.startService(leaseUntil: 600_000)
+        rig.advance(to: 1_000)
+        rig.order(.pause(true))
+        rig.handle(.taskEnded(.check, .status(status)))
+        rig.order(.pause(false))
+        runChecks(1, status: 0)
+        #expect(reports == ["2: pass"])
+    }
+
+    @Test("a frozen machine excuses only the check that was running at the time")
+    mutating func excusedOnce() {
+        start(.command)
+        runChecks(1, status: 0)
+        rig.advance(to: 2_000)
+        rig.freeze(until: 3_000)
+        rig.handle(.taskEnded(.check, .status(1)))
+        runChecks(1, status: 1)
+        #expect(reports == ["1: pass", "4: fail 1"])
+    }
 }

@@ -168,4 +168,52 @@ struct CommandTests {
             rig.handle(.killRefused(process: 900, errno: 1))
                 == [.report(.cannotEnd(process: 900, errno: 1))])
     }
+
+    @Test("a second stop order brings SIGKILL forward")
+    func earlierStop() {
+        var rig = GuardRig()
+        rig.startService(leaseUntil: 300)
+        rig.order(.stop(by: instant(200)))
+        rig.order(.stop(by: instant(100)))
+        rig.advance(to: 100)
+        #expect(rig.killAllTimes == [100])
+    }
+
+    @Test("orders that arrive while the command is being spawned take effect once it runs")
+    func ordersDuringStart() {
+        var rig = GuardRig()
+        rig.order(.start(Term(7), leaseUntil: instant(300)))
+        rig.order(.extend(until: instant(900)))
+        rig.order(.stop(by: instant(500)))
+        #expect(rig.handle(.spawned(.check, process: 811)) == [])
+        #expect(
+            rig.handle(.spawned(.command, process: 812))
+                == [.report(.started(Term(7), process: 812)), .terminateAll])
+        rig.advance(to: 500)
+        #expect(rig.killAllTimes == [500])
+    }
+
+    @Test("the end of the service is described with what ended it")
+    func descriptions() {
+        typealias Case = (GuardPlan.ServiceKind, ProcessEnd?, CommandEnd.RunEndReason, String)
+        let cases: [Case] = [
+            (.command, .status(3), .itself, "exited with status 3"),
+            (.command, .status(0), .ordered, "exited with status 0 (SIGTERM sent)"),
+            (
+                .command, .signal(9), .lease,
+                "was ended by signal 9 (SIGTERM sent: lease not renewed)"
+            ),
+            (.command, .status(1), .check, "exited with status 1 (SIGTERM sent: its check failed)"),
+            (.units, nil, .lease, "was not started: its lease was about to end"),
+            (.units, .status(0), .ordered, "was stopped"),
+            (.units, .signal(9), .lease, "was killed (lease not renewed)"),
+            (.nothing, .status(0), .check, "was released (its check failed)"),
+        ]
+        for (service, exit, reason, text) in cases {
+            let plan = GuardPlan(service: service)
+            #expect(CommandEnd(exit, because: reason).description(under: plan) == text)
+        }
+        let explained = CommandEnd(nil, because: .address, cause: "was ended: no eth0")
+        #expect(explained.description(under: GuardPlan()) == "was ended: no eth0")
+    }
 }

@@ -55,6 +55,7 @@ struct LastWillTests {
         rig.handle(.taskEnded(.command, .signal(9)))
         rig.advance(to: 2_000)
         #expect(rig.sent == ["140: wait to 2", "145: wait to 2", "180: wait to 3"])
+        #expect(rig.timeline.count { $0.action == .closeSocket } == 1)
         #expect(rig.time(of: .exit) == 1_000)
     }
 
@@ -158,5 +159,29 @@ struct LastWillTests {
     @Test("an idle guard has no deadline")
     func asleep() {
         #expect(makeRig().subject.deadline == nil)
+    }
+
+    @Test("a process that could not be killed keeps the lease in use, unless it was a standby's")
+    func refusedKill() {
+        for isStandby in [false, true] {
+            var rig = makeRig()
+            rig.order(isStandby ? .standBy(run: 1) : .start(Term(7), leaseUntil: instant(9_000)))
+            rig.handle(.spawned(.command, process: 812))
+            rig.handle(.daemonDied)
+            rig.handle(.killRefused(process: 813, errno: 1))
+            rig.handle(.descendantsGone)
+            rig.advance(to: 2_000)
+            #expect(rig.sent.last == (isStandby ? "140: free to 3" : "140: wait to 3"))
+        }
+    }
+
+    @Test("raftd's exit after a quit order does not send the last will a second time")
+    func deathAfterQuit() {
+        var rig = makeRig()
+        rig.order(.quit)
+        rig.advance(to: 120)
+        rig.handle(.daemonDied)
+        rig.advance(to: 2_000)
+        #expect(rig.sent == ["100: free to 2", "105: free to 2", "140: free to 3"])
     }
 }

@@ -20,7 +20,7 @@ struct LineTests {
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
         .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .lastWill(will),
         .lastWill(LastWill()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
-        .keepFullGracePeriod(true), .keepFullGracePeriod(false),
+        .keepFullGracePeriod(true), .keepFullGracePeriod(false), .pause(true), .pause(false),
     ]
 
     static let reports: [GuardReport] =
@@ -92,7 +92,8 @@ struct LineTests {
             "extend 18446744073709551616",
             "stop x", "quit now", "will message", "will message 31 0", "will message x3 0",
             "will message xzz 0", "will message x31 0,a", "will message x31 0 version 1 never x",
-            "will message x31 0 version 1 ended", "\u{0}\u{1}",
+            "will message x31 0 version 1 ended", "will letter x31 0", "will message y31 0",
+            "\u{0}\u{1}",
         ])
     func nonsense(line: String) {
         var lines = GuardMessageReader<GuardOrder>()
@@ -127,7 +128,7 @@ struct StopSignalTests {
             ("SIGQUIT", UInt32(3), "SIGQUIT"), ("quit", 3, "SIGQUIT"), ("3", 3, "SIGQUIT"),
             ("SIGWINCH", 28, "SIGWINCH"), ("31", 31, "SIGSYS"), ("SIGRTMIN+3", 37, "SIGRTMIN+3"),
             ("RTMAX-1", 63, "SIGRTMIN+29"), ("SIGRTMIN", 34, "SIGRTMIN+0"),
-            ("64", 64, "SIGRTMIN+30"),
+            ("64", 64, "SIGRTMIN+30"), ("RTMAX", 64, "SIGRTMIN+30"),
         ])
     func named(text: String, number: UInt32, name: String) throws {
         let signal = try #require(StopSignal(text))

@@ -56,4 +56,41 @@ import Testing
     func orderCoding(order: GuardOrder) {
         #expect(GuardOrder(line: order.line[...]) == order)
     }
+
+    @Test("each way in which a check of the machine ends is reported, and stops nothing")
+    func outcomes() {
+        func failed(_ failure: TaskFailure) -> GuardAction {
+            .report(.checked(.failing(inARow: 1, failure)))
+        }
+        let cases: [(at: UInt64, GuardInput, [GuardAction])] = [
+            (0, .taskEnded(.check, .status(0)), [.report(.checked(.passing))]),
+            (0, .spawnFailed(.check, errno: 2), [failed(.couldNotStart(errno: 2))]),
+            (1_000, .clockAdvanced, [.kill(.check), failed(.tookTooLong)]),
+            (0, .order(.checkMachine(false)), [.kill(.check)]),
+        ]
+        for (time, input, expected) in cases {
+            var rig = GuardRig(GuardPlan(check: HealthCheckPlan()))
+            rig.order(.checkMachine(true))
+            rig.advance(to: max(time, 1) - 1)
+            rig.freeze(until: time)
+            #expect(rig.handle(input) == expected)
+            #expect(rig.order(.checkMachine(false)) == [] && rig.subject.deadline == nil)
+        }
+    }
+
+    @Test("the machine is not checked during a pause", arguments: [false, true])
+    func pause(isPausedFirst: Bool) {
+        var rig = GuardRig(GuardPlan(check: HealthCheckPlan()))
+        rig.order(.pause(isPausedFirst))
+        rig.order(.checkMachine(true))
+        if !isPausedFirst {
+            rig.handle(.taskEnded(.check, .status(0)))
+            rig.order(.pause(true))
+        }
+        rig.advance(to: 5_000)
+        rig.order(.pause(false))
+        rig.advance(to: 6_000)
+        let starts = rig.timeline.filter { $0.action == .spawn(.check, .zero) }
+        #expect(starts.map(\.at) == (isPausedFirst ? [6_000] : [0, 6_000]))
+    }
 }

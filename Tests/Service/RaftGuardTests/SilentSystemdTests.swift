@@ -125,7 +125,7 @@ struct SilentSystemdTests {
         let search = GuardSupervisor.Input.unit(.searched(mayHaveWork: true))
         #expect(supervisor.handle(search, at: now) == [.report(.deactivating)])
         #expect(supervisor.handle(.leftoversGone, at: now) == [])
-        _ = supervisor.handle(.unit(.searched(mayHaveWork: false)), at: now)
+        #expect(supervisor.handle(.unit(.searched(mayHaveWork: false)), at: now) == [])
         #expect(supervisor.handle(.leftoversGone, at: now) == [.reportGone])
         #expect(supervisor.handle(.clockAdvanced, at: now) == [.start(cleaningUpAfter: nil)])
         #expect(supervisor.deadline == now + .milliseconds(2))

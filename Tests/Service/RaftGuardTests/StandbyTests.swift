@@ -136,4 +136,46 @@ struct StandbyTests {
         #expect(supervisor.handle(.order(lead), at: .zero) == [.sendOrder(lead)])
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
     }
+
+    @Test("a guard that runs the service neither starts nor promotes a standby")
+    func busy() {
+        var rig = GuardRig()
+        rig.startService(leaseUntil: 300)
+        #expect(rig.order(.standBy(run: 9)) == [])
+        #expect(rig.order(.lead(Term(8), leaseUntil: instant(900))) == [])
+    }
+
+    @Test("when raftd quits, a standby gets 50 ms to stop")
+    func quit() {
+        var rig = standingBy()
+        rig.order(.quit)
+        rig.advance(to: 50)
+        #expect(rig.killAllTimes == [50])
+    }
+
+    @Test("a standby that is promoted during a pause is not checked")
+    func promotedDuringPause() {
+        var rig = standingBy(GuardPlan(check: HealthCheckPlan()))
+        rig.order(.pause(true))
+        rig.order(.lead(Term(7), leaseUntil: instant(9_000)))
+        rig.advance(to: 3_000)
+        #expect(rig.time(of: .spawn(.check, Term(7))) == nil)
+    }
+
+    @Test("a cleanup that has failed during a standby gets a last attempt after raftd has died")
+    func lastAttempt() {
+        let cases: [(GuardInput, hasSucceeded: Bool)] = [
+            (.taskEnded(.cleanup, .status(0)), true), (.taskEnded(.cleanup, .status(1)), false),
+            (.spawnFailed(.cleanup, errno: 12), false),
+        ]
+        for (outcome, hasSucceeded) in cases {
+            var rig = standingBy(GuardPlan(hasCleanup: true))
+            rig.order(.cleanUp(after: Term(6)))
+            #expect(rig.order(.cleanUp(after: Term(6))) == [] && rig.subject.isRetryingCleanup)
+            #expect(
+                rig.handle(outcome).last == .report(.cleanupRetryEnded(hasSucceeded: hasSucceeded)))
+            rig.handle(.daemonDied)
+            #expect(rig.handle(.descendantsGone).contains(cleanup) != hasSucceeded)
+        }
+    }
 }

@@ -231,4 +231,85 @@ struct SupervisorTests {
         #expect(supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(1)) == [])
         #expect(supervisor.hasShutDown)
     }
+
+    @Test("a standby is ordered only from an idle guard, and a cleanup also during a standby")
+    func acceptedOrders() {
+        let standBy = GuardOrder.standBy(run: 1)
+        let cleanUp = GuardOrder.cleanUp(after: Term(6))
+        let cases: [(earlier: GuardOrder, GuardOrder, isSent: Bool)] = [
+            (will, standBy, true), (standBy, standBy, false), (start, standBy, false),
+            (will, cleanUp, true), (standBy, cleanUp, true), (start, cleanUp, false),
+        ]
+        for (earlier, order, isSent) in cases {
+            var supervisor = supervisor(earlier)
+            let expected: [GuardSupervisor.Action] = isSent ? [.sendOrder(order)] : []
+            #expect(supervisor.handle(.order(order), at: instant(2)) == expected)
+        }
+    }
+
+    @Test(
+        "a dead guard's standby needs a cleanup only if it was promoted", arguments: [false, true])
+    func standbyOfDeadGuard(isPromoted: Bool) {
+        var supervisor = supervisor(start, hasCleanup: true)
+        var inputs: [Input] = [.report(.cannotStart(Term(7), errno: 2)), .order(.standBy(run: 1))]
+        if isPromoted { inputs.append(.order(.lead(Term(8), leaseUntil: instant(300)))) }
+        for input in inputs + [.guardLost] { _ = supervisor.handle(input, at: instant(5)) }
+        #expect(supervisor.handle(.guardLost, at: instant(5)) == [])
+
+        let now = instant(1_005)
+        let lingers = GuardReport.lingers(isPromoted ? Term(8) : .zero)
+        #expect(supervisor.handle(.clockAdvanced, at: now) == [.killLeftovers, .report(lingers)])
+        _ = supervisor.handle(.leftoversGone, at: now)
+        #expect(
+            supervisor.handle(.clockAdvanced, at: now)
+                == [.start(cleaningUpAfter: isPromoted ? Term(8) : nil)])
+    }
+
+    @Test("shutdown waits one second for the processes of a dead guard")
+    func leftoversAtShutdown() {
+        var supervisor = supervisor(start)
+        _ = supervisor.handle(.guardLost, at: instant(5))
+        _ = supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(10))
+        for time: UInt64 in [1_009, 1_010] {
+            _ = supervisor.handle(.clockAdvanced, at: instant(time))
+            #expect(supervisor.hasShutDown == (time == 1_010))
+        }
+    }
+
+    @Test("raftd kills the units of a hung guard, and then waits for a unit's ExecStop=")
+    func unitsOfHungGuard() {
+        var spared = UnitStatus("app.service", .changing)
+        spared.isSpared = true
+        let stop = GuardSupervisor.Action.unit(.sendRequest(.stop(resets: true)))
+        let query = GuardSupervisor.Action.unit(.sendRequest(.queryStopProgress(resets: true)))
+        let steps: [(at: UInt64, Input, [GuardSupervisor.Action])] = [
+            (0, .report(.ready), []),
+            (0, .order(start), [.sendOrder(start)]),
+            (295, .clockAdvanced, [.killCommand, .unit(.kill)]),
+            (795, .clockAdvanced, [.killGuard, .unit(.kill), .killLeftovers, stop]),
+            (795, .unit(.replied([spared])), [.report(.deactivating)]),
+            (795, .unit(.changed), [query]),
+            (795, .unit(.replied([spared])), []),
+            (2_000, .clockAdvanced, [.killLeftovers, .unit(.kill), query]),
+        ]
+        var supervisor = GuardSupervisor(GuardPlan(service: .units), at: .zero)
+        for (time, input, expected) in steps {
+            #expect(supervisor.handle(input, at: instant(time)) == expected, "\(input)")
+        }
+    }
+
+    @Test("a silence of systemd is not inherited from a guard that never reported it")
+    func silenceOfEarlierGuard() {
+        var supervisor = GuardSupervisor(GuardPlan(service: .units), at: .zero)
+        let inputs: [Input] = [
+            .report(.systemd(isSilent: true)), .guardLost,
+            .unit(.replied([UnitStatus("app.service", .inactive)])), .unit(.killed(isEmpty: true)),
+            .leftoversGone, .clockAdvanced,
+        ]
+        for input in inputs { _ = supervisor.handle(input, at: .zero) }
+        #expect(
+            supervisor.handle(.guardLost, at: .zero) == [
+                .killGuard, .unit(.kill), .killLeftovers, .unit(.sendRequest(.stop(resets: true))),
+            ])
+    }
 }

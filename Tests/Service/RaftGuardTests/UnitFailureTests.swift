@@ -218,7 +218,7 @@ import Testing
         rig.advance(to: 1_000)
         #expect(rig.sent.contains { $0.hasSuffix("free to 2") } == stopsInTime)
         #expect(rig.sent.isEmpty != stopsInTime)
-        #expect(rig.time(of: .exit) != nil)
+        #expect(rig.time(of: .exit) != nil && rig.time(of: .closeSocket) == rig.time(of: .exit))
     }
 
     @Test("the guard repeats the stop request if a unit that must not be killed is still active")

@@ -112,4 +112,18 @@ import Testing
             #expect((rig.time(of: .report(.deactivating)) != nil) == isShuttingDown)
         }
     }
+
+    @Test("a deadlock is broken only after it has lasted 250 ms, counted again after each attempt")
+    func deadlockDuration() {
+        let steps: [(at: UInt64, isDeadlocked: Bool, isBroken: Bool)] = [
+            (0, false, false), (250, true, false), (499, true, false), (500, true, true),
+            (750, true, false), (800, false, false), (1_000, true, false), (1_250, true, true),
+        ]
+        var detector = StalledStopDetector()
+        for (time, isDeadlocked, isBroken) in steps {
+            let names = detector.update(
+                with: [stopping(isDeadlocked: isDeadlocked)], at: instant(time))
+            #expect(names == (isBroken ? ["app.service"] : []), "at \(time) ms")
+        }
+    }
 }

@@ -139,4 +139,23 @@ struct WatchdogTests {
         watchdog.recordOrder(.lastWill(LastWill()), at: instant(2))
         #expect(watchdog.deadline == nil)
     }
+
+    @Test(
+        "a guard is replaced if it does not start a standby, and overruled if it does not stop one")
+    func standby() {
+        let cases: [(hasStarted: Bool, stopBy: UInt64?, at: UInt64, LeaseWatchdog.Action)] = [
+            (false, nil, 5_000, .replaceGuard), (false, 9_000, 5_000, .replaceGuard),
+            (false, 100, 200, .killCommand), (true, 9_000, 9_100, .killCommand),
+        ]
+        for (hasStarted, stopBy, time, action) in cases {
+            var watchdog = LeaseWatchdog(GuardPlan(), at: .zero)
+            watchdog.recordReport(.ready, at: .zero)
+            watchdog.recordOrder(.standBy(run: 1), at: .zero)
+            if let stopBy { watchdog.recordOrder(.stop(by: instant(stopBy)), at: .zero) }
+            if hasStarted { watchdog.recordReport(.started(.zero, process: 812), at: .zero) }
+            #expect(watchdog.deadline == instant(time))
+            #expect(watchdog.advance(at: instant(time)) == action)
+            #expect(action == .replaceGuard || watchdog.deadline == instant(time + 500))
+        }
+    }
 }
