@@ -142,6 +142,55 @@ struct GatedUnitTests {
             #expect(app.settings.canStartBeBlocked(by: app.gate) == blocks)
         }
     }
+
+    @Test("only the gate's own commands decide whether the installed gate runs as root")
+    func foreignConditions() throws {
+        let script: BusValue = ["/bin/sh", "-c", "test -e \(gatePath) || exit 254"]
+        for (line, isOwn) in [(script, true), (["/bin/true"], false)] as [(BusValue, Bool)] {
+            let privileged: Settings = ["ExecConditionEx": [["", line, ["privileged"]]]]
+            #expect(try unit(loadedGate(asRoot: false), privileged).hasOutdatedGate == isOwn)
+        }
+    }
+
+    @Test("a private runtime directory needs a root gate only if the unit does not run as root")
+    func privateDirectory() throws {
+        let cases: [(Settings, asRoot: Bool)] = [
+            (["User": "0"], false), (["User": "", "DynamicUser": 1], true),
+        ]
+        for (settings, asRoot) in cases {
+            var app = try unit(settings)
+            app.isGateDirectoryPrivate = true
+            #expect(app.writesGateAsRoot == asRoot, "\(settings)")
+        }
+    }
+
+    @Test("a sandbox shuts only a gate that is installed, and runs as the unit's user")
+    func shutGate() throws {
+        let gate = loadedGate(asRoot: false)
+        var startOnly = try unit(gate, sandbox)
+        startOnly.runsConditionsAsRoot = true
+        let mayBeFilled: Settings = ["RootImage": "/a.raw", "Wants": ["deploy.service"]]
+        let open = try [
+            unit(sandbox), unit(loadedGate(asRoot: true), sandbox), startOnly,
+            unit(gate, mayBeFilled),
+        ]
+        #expect(open.map(\.settingThatShutsGate) == [nil, nil, nil, nil])
+    }
+
+    @Test("the warning about a hidden gate names the remedy for the setting that hides it")
+    func remedies() throws {
+        let bind = "add BindReadOnlyPaths=/run/raft"
+        let cases: [(Settings, remedy: String?)] = [
+            (["RootDirectory": "/srv/no-such-root"], "add RootDirectoryStartOnly=yes"),
+            (["RootImage": "/a.raw"], bind), (["TemporaryFileSystem": [["/run"]]], bind),
+            (["RootImage": "/a.raw", "BindPaths": [["/run", "/run"]]], nil),
+            (["TemporaryFileSystem": [["/var"]]], nil),
+        ]
+        for (settings, remedy) in cases {
+            let warning = try unit(settings).hiddenGateWarning
+            #expect(remedy.map { warning?.contains($0) == true } ?? (warning == nil), "\(settings)")
+        }
+    }
 }
 
 struct StartPredictionTests {

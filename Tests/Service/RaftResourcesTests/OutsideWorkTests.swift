@@ -61,16 +61,21 @@ struct OutsideWorkTests {
 
     @Test("a control group is found again in another slice")
     func otherSlice() throws {
-        let root = "/tmp/raft-slices-\(ProcessID.current)"
-        let moved = "\(root)/a.slice/a-b.slice/app.service"
-        let directories = moved.pathAndParents.dropFirst()
-        for directory in directories { try FileUtilities.makeReadableDirectory(directory) }
-        defer {
-            try? FileUtilities.remove("\(moved)/cgroup.events")
-            for directory in directories.reversed() { FileUtilities.removeIfEmpty(directory) }
+        let moved = "a.slice/a-b.slice/app.service"
+        try withTemporaryTree(["\(moved)/cgroup.events": "populated 1\n"]) { root in
+            let found = ControlGroup(path: "\(root)/system.slice/app.service").relocated
+            #expect(found.path == "\(root)/\(moved)")
+            #expect(ControlGroup(path: "\(root)/system.slice/db.service").relocated.isEmpty)
         }
-        try FileUtilities.write("populated 1\n", to: "\(moved)/cgroup.events")
-        #expect(ControlGroup(path: "\(root)/system.slice/app.service").relocated.path == moved)
-        #expect(ControlGroup(path: "\(root)/system.slice/db.service").relocated.isEmpty)
+    }
+
+    @Test("a spared unit has not finished its ExecStop= if systemd's timeout has ended it")
+    func stopTimeout() {
+        var evidence = UnitEndEvidence()
+        evidence.hasWorkOutside = true
+        evidence.mayFinishStopCommands = true
+        evidence.recordStatus(
+            isInactive: true, stopCommands: stopCommand(code: 0), result: "timeout")
+        #expect(evidence.mayHaveLeftWork)
     }
 }

@@ -87,4 +87,39 @@ import Testing
             of: try #require(UnitName("cpu")), in: "system-db.slice")
         #expect(group == "/system.slice/system-db.slice/_cpu.service")
     }
+
+    @Test("a conflict between flags is explained with its remedy")
+    func conflicts() {
+        let cases: [(flags: String, message: String)] = [
+            ("--unit a --standby", "--unit excludes --standby"),
+            ("--unit a --stop-main-first", "--unit excludes --stop-main-first: set KillSignal="),
+            ("--floating-ip fe80::9", "needs its interface: fe80::9%eth0"),
+        ]
+        for (flags, message) in cases {
+            let error = #expect(throws: UsageError.self) { try options(flags) }
+            #expect(error?.description.contains(message) == true, "\(flags)")
+        }
+    }
+
+    @Test("an empty shell command counts as none, and a command's defaults differ from a unit's")
+    func commandDefaults() throws {
+        let service = try options("--cleanup= --on-change=a --stop-signal QUIT -- server")
+        #expect([service.cleanup, service.onChange] == [nil, "a"])
+        #expect(service.exitPolicy == .restart && service.stopSignal == StopSignal("QUIT"))
+    }
+
+    @Test("addresses and unit names are accepted only within the limits of Linux and systemd")
+    func limits() {
+        let addresses = ["10.0.1.9/32", "fd00::9/128", "10.0.1.9%fifteen-letters"]
+        let badAddresses = [
+            "255.255.255.255", "10.0.1.9/0", "fd00::9/129", "10.0.1.9/24/8", "10.0.1.9%a%b",
+            "10.0.1.9%sixteen-letters.", "10.0.1.9%eth0:1", "10.0.1.9%a b",
+        ]
+        #expect((addresses + badAddresses).filter { FloatingAddress($0) != nil } == addresses)
+
+        let longest = String(repeating: "a", count: 255 - ".service".count)
+        let names = [longest, "a:b"]
+        let badNames = [longest + "a", "", ".service", "@a", "a b"]
+        #expect((names + badNames).filter { UnitName($0) != nil } == names)
+    }
 }

@@ -74,4 +74,20 @@ struct SilentSystemdTests {
             #expect(rig.systemd.state.orders == [])
         }
     }
+
+    @Test("a search knows the settings from before the start, and follows the unit to a new slice")
+    func lastingKnowledge() async {
+        await #expect(processExitsWith: .success) {
+            let rig = try UnitRig(UnitRig.oneshot, processes: [])
+            rig.systemd.state.errors = ["ListUnitsByNames": "Reloading."]
+            try rig.ask(.start)
+            rig.systemd.state.errors = [:]
+            try rig.status(.stop(resets: false))
+            #expect(rig.driver.perform(.searchForWork) == [.searched(mayHaveWork: true)])
+
+            _ = rig.driver.perform(.finish)
+            try rig.machine.run(["server@db.slice/app.service"])
+            #expect(rig.driver.perform(.searchForWork) == [.searched(mayHaveWork: true)])
+        }
+    }
 }

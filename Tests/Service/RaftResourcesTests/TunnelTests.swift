@@ -20,6 +20,7 @@ struct TunnelTests {
             (quick, "db.service", "shutdown.target", "After=wg-quick@wg0.service"),
             (quick, quick, "shutdown.target", nil),
             (quick, "basic.target", "raftd@web.service", nil),
+            (quick, "vpn.target", "vpn.target", nil),
             ("ifup@wg0.service", "basic.target", "network.target", nil),
             ("vpn.service", "systemd-remount-fs.service", "shutdown.target", "After=UNIT"),
             ("vpn.service", "vpn.service", "shutdown.target", nil),

@@ -51,6 +51,10 @@ struct UnitFileTests {
             #expect((app.hiddenGateWarning != nil) == isHidden, "\(files) \(bound)")
         }
 
+        // Looking into this directory would mount a disk that the leader may be using.
+        try FakeMachine().write("/proc/self/mounts", "systemd-1 /srv autofs rw 0 0\n")
+        #expect(try unit(root).hiddenGateWarning == nil)
+
         // An ordinary user's `raftctl` cannot look into this directory.
         let machine = try FakeMachine()
         try machine.shell("mkdir -m 700 /srv/root")

@@ -43,6 +43,7 @@ struct UnitKillTests {
         Case([:], ["server", "\(FakeMachine.zombie)@user.slice"]),
         Case([:], ["server", "\(FakeMachine.vanished)@user.slice"]),
         Case([:], ["su", "server@user.slice"], mayLeaveWork: true),
+        Case([:], ["server"], later: ["su", "server@user.slice"], mayLeaveWork: true),
         Case(["MainPID": first], ["server@user.slice", "logger"], mayLeaveWork: true),
     ]
 

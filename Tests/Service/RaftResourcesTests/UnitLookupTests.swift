@@ -109,6 +109,7 @@ struct UnitLookupTests {
             (path, "app", ["/a/app", "/b/app"]), (path, "$C", ["/a/$C", "/b/$C"]),
             (path, "$A", nil), (path, "a${B}", nil), (path, "/net/app", nil),
             (path + ["EnvironmentFiles": [["/etc/app"]]], "app", nil),
+            (path + ["ExecSearchPath": ["/opt"]], "app", nil),
             (["WorkingDirectory": "/srv"], "bin/app", ["/srv/bin/app"]),
             (["WorkingDirectory": "~"], "bin/app", nil), (["RootImage": "/a.raw"], "/app", nil),
         ]

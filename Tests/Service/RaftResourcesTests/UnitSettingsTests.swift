@@ -65,4 +65,30 @@ struct UnitSettingsTests {
             #expect(unitSettings(settings).longestStop == .seconds(seconds))
         }
     }
+
+    @Test("a peer cannot be the service, and only a server is advised to disable its timer")
+    func rejections() throws {
+        let peer = UnitSettings(try unitName("raftd@web"), [])
+        #expect(peer.reasonToRejectUnit(serviceUnits: [])?.contains("is a peer") == true)
+        for type in ["simple", "oneshot"] {
+            let settings = unitSettings(["TriggeredBy": ["app.timer"], "Type": .text(type)])
+            let reason = settings.reasonToRejectUnit(serviceUnits: [])
+            #expect(reason?.hasSuffix("disable the timer") == (type == "simple"))
+        }
+    }
+
+    @Test("every dependency is a worker only of an umbrella unit that does nothing else")
+    func workers() {
+        let umbrella: Settings = [
+            "Type": "oneshot", "RemainAfterExit": 1, "Wants": ["work.service"],
+        ]
+        let cases: [(Settings, [String])] = [
+            ([:], ["work.service"]), (["Type": "simple"], []), (["RemainAfterExit": 0], []),
+            (["ExecStop": command("stop")], []),
+        ]
+        for (settings, workers) in cases {
+            let found = unitSettings(umbrella + settings).workersBehindUmbrellaUnit(excluding: [])
+            #expect(found == workers, "\(settings)")
+        }
+    }
 }

@@ -141,6 +141,12 @@ struct UnitWarningsTests {
             "Type=forking | RemainAfterExit=1 | ExecStart=/etc/init.d/app start | ExecStop=stop",
             "if app.service starts work outside its control group", "--check-command"),
         unit("\(oneshot) | ExecStart=start", flags: "--check-command true"),
+        unit("\(oneshot) | ExecStart=true | ExecStop=true"),
+        unit("ExecStart=docker run app", flags: "--cleanup /srv/podman-rm", "a --name"),
+        unit("ExecStart=sudo podman run app", "with exec, and add an ExecStop=", "--cgroups=split"),
+        unit(
+            "\(oneshot) | ExecStart=sudo docker run -d app | ExecStop=stop",
+            flags: "--check-command true", "starts a container outside"),
         unit("\(oneshot) | \(unlimited) | ExecStart=start", "TimeoutStartSec=", "--check-command"),
         unit("Type=notify | \(unlimited) | ExecStart=server", "TimeoutStartSec="),
         unit("\(unlimited) | ExecStartPre=migrate | ExecStart=server", "TimeoutStartSec="),
@@ -179,6 +185,12 @@ struct UnitWarningsTests {
             ], expected: ["the flags --unit app.service --unit b.service --unit c.service"]),
         Case(units: ["app": "ExecStart=a | BoundBy=b.service", "b": ""], expected: ["start it."]),
         Case(units: ["app": "ExecStart=a | Requires=db.service", "db": ""], expected: []),
+        Case(units: ["app": "ExecStart=a | \(parts)", "work": "LoadState=masked"], expected: []),
+        Case(
+            units: [
+                "app": "ExecStart=a | \(parts)",
+                "work": "Conditions=/etc/work | ActiveState=active",
+            ], expected: ["also starts work.service"]),
     ]
 
     /// Returns a case with the units `a`, `b` and `c`, in which `b` starts after `a`.
@@ -233,7 +245,9 @@ struct UnitWarningsTests {
     private static func value(of key: String, _ text: String) -> BusValue {
         let list = BusValue.list(words(text).map(BusValue.text))
         if let number = UInt64(text) { return .number(number) }
-        if ["Type", "LoadState", "WorkingDirectory"].contains(key) { return .text(text) }
+        if ["Type", "LoadState", "ActiveState", "WorkingDirectory"].contains(key) {
+            return .text(text)
+        }
         if key.hasPrefix("Exec") { return .list([.list([list[0], list])]) }
         return key == "EnvironmentFiles" ? .list([list]) : list
     }

@@ -1,0 +1,97 @@
+import Testing
+
+@testable import RaftResources
+
+@Suite("How the command lines of a unit are understood")
+struct CommandParsingTests {
+    /// Returns each program's words with commas between them, in parentheses if it is wrapped.
+    private func programs(in line: [String], files: [String: String] = [:]) -> [String] {
+        var parser = ShellCommandParser(
+            variables: ["A": "1 2", "B_2": "b"], readFile: { files[$0] })
+        return parser.commands(in: line).map { command in
+            let text = command.words.joined(separator: ",")
+            return command.isWrapped ? "(\(text))" : text
+        }
+    }
+
+    private func docker(_ line: String, variables: [String: String] = [:]) -> DockerCommand? {
+        let words = line.split(separator: " ").map(String.init)
+        return DockerCommand(
+            SimpleCommand(words: words, directory: "/srv", variables: variables, isWrapped: false))
+    }
+
+    @Test("a script is split into programs and words as a shell would split it")
+    func scripts() {
+        let cases: [(script: String, [String])] = [
+            (#"a b\ c \;"#, ["a,b c,;"]), ("a b\\\nc", ["a,bc"]), ("a b#c # d", ["a,b#c"]),
+            ("a 'b c'd \"\"", ["a,b cd,"]), ("(a); b", ["(a)", "b"]), ("a | b", ["(a)", "(b)"]),
+            ("a; exec b; c", ["(a)", "b", "c"]), ("C=1 D=2; a $C$D", ["a,12"]), ("=1 a", ["=1,a"]),
+            ("a $A", ["a,1,2"]), ("a x$A", ["a,x1 2"]), ("a ${B_2}c $$B_2", ["a,bc,b"]),
+            ("a ${B_2:-c} $NONE", ["a,${B_2:-c},$NONE"]), ("a '$NONE b'", ["a,$NONE b"]),
+        ]
+        for (script, expected) in cases {
+            #expect(programs(in: ["bash", "-c", script]) == expected, "\(script)")
+        }
+    }
+
+    @Test("only a shell's -c, or a shell script with a path, is looked into")
+    func nestedPrograms() {
+        let files = [
+            "/srv/c": "exec b", "/start": "#!/bin/sh\nexec b", "/notes": "# run by /bin/sh\nexec b",
+        ]
+        let cases: [(line: String, [String])] = [
+            ("server -c b", ["server,-c,b"]), ("sh -ec b", ["(b)"]),
+            ("sh -e /srv/c", ["sh,-e,/srv/c", "b"]),
+            ("bash --norc /srv/c", ["bash,--norc,/srv/c", "b"]),
+            ("/start", ["/start", "b"]), ("start", ["start"]),
+            ("/notes", ["/notes"]), ("echo sh -c b", ["echo,sh,-c,b"]),
+            ("nice -n 5 docker run", ["docker,run"]), ("timeout 5 server", ["(timeout,5,server)"]),
+        ]
+        for (line, expected) in cases {
+            let words = line.split(separator: " ").map(String.init)
+            #expect(programs(in: words, files: files) == expected)
+        }
+    }
+
+    @Test("an option's value may follow it, or be attached with or without =")
+    func options() {
+        for line in [
+            "-f a x", "-fa x", "-f=a x", "-df a x", "--file a x", "--file=a x", "$O -f a x",
+        ] {
+            let arguments = DockerArguments(line.split(separator: " ").map(String.init)[...])
+            #expect(
+                arguments.values(of: "-f", "--file") + arguments.operands == ["a", "x"], "\(line)")
+        }
+    }
+
+    @Test("a Docker command is recognized with the containers that it names")
+    func containers() {
+        let cases: [(line: String, [String]?)] = [
+            ("/etc/init.d/docker start", nil), ("docker pull app", nil), ("git run app", nil),
+            ("docker compose start", []), ("docker run", []), ("docker start -ai a b", ["a", "b"]),
+            ("docker run -a stdout --name web app", ["web"]), ("docker update web", ["web"]),
+        ]
+        for (line, expected) in cases { #expect(docker(line)?.containers == expected, "\(line)") }
+    }
+
+    @Test("the restart policy comes from the files that Compose would read")
+    func composeFiles() {
+        let plain = ["/srv/compose.yml": "", "/srv/a.yml": "restart: always", "/srv/b.yml": ""]
+        typealias Case = (
+            flags: String, variable: String?, files: [String: String], ComposeProject.RestartPolicy
+        )
+        let cases: [Case] = [
+            ("", "b.yml:a.yml", [:], .set(path: "/srv/a.yml")), ("-f b.yml", "a.yml", [:], .absent),
+            ("-f b.yml -f gone.yml", nil, [:], .unknown),
+            ("", nil, ["/srv/.env": "A=1\nCOMPOSE_FILE=a.yml"], .unknown),
+            ("", nil, ["/srv/.env": "A=1"], .absent),
+            ("", nil, ["/srv/compose.yml": "command: |\n  restart always"], .absent),
+        ]
+        for (flags, variable, files, expected) in cases {
+            let variables = variable.map { ["COMPOSE_FILE": $0] } ?? [:]
+            let project = docker("docker compose \(flags) up", variables: variables)?.project
+            #expect(
+                project?.restartPolicy { files[$0] ?? plain[$0] } == expected, "\(flags) \(files)")
+        }
+    }
+}
