@@ -169,16 +169,6 @@ struct CommandTests {
                 == [.report(.cannotEnd(process: 900, errno: 1))])
     }
 
-    @Test("a second stop order brings SIGKILL forward")
-    func earlierStop() {
-        var rig = GuardRig()
-        rig.startService(leaseUntil: 300)
-        rig.order(.stop(by: instant(200)))
-        rig.order(.stop(by: instant(100)))
-        rig.advance(to: 100)
-        #expect(rig.killAllTimes == [100])
-    }
-
     @Test("orders that arrive while the command is being spawned take effect once it runs")
     func ordersDuringStart() {
         var rig = GuardRig()
@@ -189,8 +179,9 @@ struct CommandTests {
         #expect(
             rig.handle(.spawned(.command, process: 812))
                 == [.report(.started(Term(7), process: 812)), .terminateAll])
-        rig.advance(to: 500)
-        #expect(rig.killAllTimes == [500])
+        rig.order(.stop(by: instant(400)))
+        rig.advance(to: 400)
+        #expect(rig.killAllTimes == [400], "the earlier of the two stop orders applies")
     }
 
     @Test("the end of the service is described with what ended it")

@@ -113,6 +113,7 @@ struct LastWillTests {
         rig.advance(to: 15)
         rig.handle(.taskEnded(.command, .status(0)))
         rig.handle(.descendantsGone)
+        rig.handle(.daemonDied)  // raftd's exit must not restart the last will.
         rig.advance(to: 2_000)
         #expect(rig.sent == ["15: free to 2", "20: free to 2", "55: free to 3"])
         #expect(rig.time(of: .exit) == 55)
@@ -173,15 +174,5 @@ struct LastWillTests {
             rig.advance(to: 2_000)
             #expect(rig.sent.last == (isStandby ? "140: free to 3" : "140: wait to 3"))
         }
-    }
-
-    @Test("raftd's exit after a quit order does not send the last will a second time")
-    func deathAfterQuit() {
-        var rig = makeRig()
-        rig.order(.quit)
-        rig.advance(to: 120)
-        rig.handle(.daemonDied)
-        rig.advance(to: 2_000)
-        #expect(rig.sent == ["100: free to 2", "105: free to 2", "140: free to 3"])
     }
 }

@@ -50,6 +50,8 @@ struct StandbyTests {
         #expect(
             rig.order(.lead(Term(7), leaseUntil: instant(2_000)))
                 == [.report(.started(Term(7), process: 812))])
+        #expect(rig.order(.standBy(run: 10)) == [])
+        #expect(rig.order(.lead(Term(8), leaseUntil: instant(9_000))) == [])
         rig.advance(to: 1_940)
         #expect(rig.time(of: .spawn(.check, Term(7))) == 1_500)
         #expect(rig.time(of: .terminateAll) == 1_890)
@@ -135,14 +137,6 @@ struct StandbyTests {
         #expect(supervisor.deadline == nil)
         #expect(supervisor.handle(.order(lead), at: .zero) == [.sendOrder(lead)])
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
-    }
-
-    @Test("a guard that runs the service neither starts nor promotes a standby")
-    func busy() {
-        var rig = GuardRig()
-        rig.startService(leaseUntil: 300)
-        #expect(rig.order(.standBy(run: 9)) == [])
-        #expect(rig.order(.lead(Term(8), leaseUntil: instant(900))) == [])
     }
 
     @Test("when raftd quits, a standby gets 50 ms to stop")
