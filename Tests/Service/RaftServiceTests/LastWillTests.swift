@@ -174,6 +174,58 @@ struct LastWillTests {
         #expect(messages.last?.delays == [first, first + .milliseconds(10)])
     }
 
+    @Test("the delay for the second-best successor grows within a term, up to 500 ms")
+    func longestRoundTrip() {
+        var timing = Timing(shortestTimeout: .seconds(3))
+        timing.isProbing = false
+        var rig = Rig(Rig.settings(timing: timing))
+        var delays: [Int64?] = []
+        func reply(after roundTrip: Int, times: Int = 1) {
+            for _ in 1...times {
+                rig.pass(.milliseconds(110))
+                rig.now = rig.now + .milliseconds(roundTrip)
+                rig.replyAsPeers()
+            }
+            delays.append(rig.wills.last?.messages.last?.delays.first?.milliseconds)
+        }
+        rig.lead()
+        reply(after: 90)
+        reply(after: 0, times: 20)
+        reply(after: 260)
+        rig.heartbeat(from: 2, term: 6, configuration: rig.server.peer.settings.digest)
+        rig.lead()
+        reply(after: 0)
+        #expect(delays == [200, 200, nil, 100])
+    }
+
+    @Test("a version that names the rest of the lease exists only while somebody relies on it")
+    func versions() {
+        var writer = LastWillWriter()
+        var rig = CommandRig(.command)
+        var conditions: [[Bool]] = []
+        for promise in [0, 200] {
+            rig.cluster.server.peer.report(.leaseInUse(until: rig.now + .milliseconds(promise)))
+            rig.step { _, peer, step in
+                writer.updateLastWill(for: &peer, &step)
+                for case .lastWill(let will) in step.actions.guardOrders {
+                    conditions += will.messages.map { $0.alternatives.map(\.requiresServiceEnd) }
+                }
+                return nil
+            }
+        }
+        #expect(conditions == [[true, false], [true, true, false]])
+    }
+
+    @Test("a leader without a willing follower sends the guard no last will")
+    func noSuccessor() {
+        var rig = Rig()
+        rig.isWillingToLead = false
+        rig.lead()
+        let before = rig.wills.count
+        _ = rig.lease()
+        #expect(rig.wills.count == before)
+    }
+
     @Test("an idle leader does not rewrite its last will")
     func rest() {
         var rig = Rig()
