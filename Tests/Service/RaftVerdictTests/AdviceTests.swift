@@ -257,4 +257,101 @@ struct AdviceTests {
         let view = try view([.stands(4)]).withModifiedReports { $0.isDrained = true }
         #expect(remedy(.noEligiblePeer, view) == "run raftctl undrain 1")
     }
+
+    /// Returns the question of what the operator is told to do about a finding.
+    private func advice(
+        for code: Finding.Code, _ peers: [NodeID] = [],
+        seenAs prepare: @escaping (inout ClusterView) throws -> Void = { _ in }
+    ) -> Question {
+        Question(text: { view in
+            var view = view
+            try prepare(&view)
+            return view.verdict.remedyText(for: Finding(code, peers))
+        })
+    }
+
+    @Test("if nobody is willing to lead, the advice depends on why")
+    func nobodyWilling() throws {
+        let remedy = advice(for: .noEligiblePeer)
+        try remedy.gives("check their networks, or use raftctl undrain 2") {
+            $0[0].command?.isUnfit = true
+            $0[1].isDrained = true
+        }
+        try remedy.gives("start one of the others, or use raftctl undrain 2", silent: [3]) {
+            $0[0].command?.isUnfit = true
+            $0[0].priority = 0
+            $0[1].isDrained = true
+        }
+    }
+
+    @Test("a restart is advised, except for the last machine on which the service works")
+    func harmlessRestart() throws {
+        let restart = "restart raftd there"
+        try advice(for: .needsRestart, [peer2]).gives(restart) { $0.changeFollowers { $0.crash() } }
+        let leader = advice(for: .needsRestart, [peer1])
+        try leader.gives(restart) { $0[1].crash() }
+        try leader.gives(restart) { $0.changeAll { $0.crash() } }
+        try leader.gives(restart) { $0.changeFollowers { $0.isDrained = true } }
+    }
+
+    @Test("for a new timing, the leader restarts when that gives the new timing a majority")
+    func restartOrder() throws {
+        let spread = "if that is the newer file, put it on every machine, and "
+        try advice(for: .otherTiming, [peer1, peer2, peer3]).gives(
+            spread + "restart raftd on peer 2 next")
+        let remedy = advice(for: .otherTiming, [peer1, peer2])
+        try remedy.gives(spread + "restart raftd on peer 1 next")
+        try remedy.gives(spread + "first bring back peer 3", silent: [3])
+        try remedy.gives(spread + "restart raftd on peer 1 next", silent: [3]) { $0.loseLeader() }
+    }
+
+    @Test("a removed peer that was set up by hand is told to stop")
+    func removalByHand() throws {
+        try advice(for: .removed).gives("stop raftd there, and use the cluster file of a member")
+    }
+
+    @Test("a peer waits only for a majority if the cluster may be new, and it lacks one")
+    func awaitedPeers() throws {
+        let isForMajority = Question(text: { view in
+            let advice = view.verdict.remedyText(for: Finding(.noVote, [peer1], detail: "peer 2"))
+            return advice.hasPrefix("in a new cluster") ? "majority" : "all"
+        })
+        let rows: [(count: Int, awaited: [NodeID], mayBootstrap: Bool, expected: String)] = [
+            (3, [peer2, peer3], true, "majority"), (3, [peer2, peer3], false, "all"),
+            (3, [peer2], true, "all"), (2, [peer2], true, "all"),
+        ]
+        for row in rows {
+            try isForMajority.gives(row.expected, of: row.count) {
+                $0.changeAll { $0.wipeDisk() }
+                $0.changeAll { $0.mayBootstrap = row.mayBootstrap }
+                $0[0].awaitedPeers = row.awaited
+            }
+        }
+    }
+
+    @Test("the advice for silent peers names the script or the name server where that helps")
+    func silentPeers() throws {
+        let absent = [peer2, peer3]
+        try advice(for: .noMajority, absent) { $0.script = "./run" }
+            .gives("bring back peer 2 or peer 3 with ./run thaw ID", silent: [2, 3])
+        try advice(for: .noMajority, absent) {
+            $0.peers[1].status = .unreachable(.unresolved("db2", within: .seconds(1)))
+        }.gives("check the name server", silent: [3])
+        try advice(for: .unreachable, [peer3]) {
+            $0.script = "./run"
+            $0.peers[2].status = .unreachable(.refused)
+        }.gives("run ./run restart 3")
+
+        // On loopback, no machine can have been replaced.
+        try advice(for: .noMajority, absent).gives(
+            "bring back peer 2 or peer 3, or see raftctl recover if they are gone for good",
+            silent: [2, 3]
+        ) { $0[0].holdsLease = false }
+    }
+
+    @Test("the message for a pause does not claim that a running service is down")
+    func pause() throws {
+        let cause = Question(text: { $0.verdict.sentence(for: $0.verdict.findings[0]).cause })
+        try cause.gives("peer 1 is paused") { $0[0].isPaused = true }
+    }
 }

@@ -240,7 +240,7 @@ struct ServiceMoveTests {
     func undecidedCheck(recovers: Bool) throws {
         var stage = try monitoredDrain()
         stage.change(2) { $0.command?.state = .failingCheck }
-        stage.run(for: 60)
+        stage.run(for: 60, pollingEvery: .seconds(4))
         #expect(stage.outcome == nil && stage.isDrained)
         if recovers { stage.change(2) { $0.command?.state = .running } } else { stage.fail(on: 2) }
         stage.run(for: 1)
@@ -293,7 +293,7 @@ struct ServiceMoveTests {
 
     @Test("each step of a move, and each failed run, is told once")
     func narration() throws {
-        var stage = try Stage()
+        var stage = try Stage { $0.narrator = MoveNarrator() }
         stage.change(1) { $0.command?.state = .stopping }
         stage.run(for: 1)
         stage.start(on: 2)
