@@ -97,11 +97,17 @@ struct PeerStateGraph {
     /// Converts outcomes into sorted edges without duplicates, and numbers any states and messages
     /// that are new.
     private mutating func makeEdges(from outcomes: [StepOutcome]) -> [Edge] {
-        let edges = outcomes.map { outcome in
-            Edge(
-                target: internState(outcome.state),
-                messages: outcome.messages.map { internMessage($0) }.sorted(),
-                violations: outcome.violations)
+        let outcomes = outcomes.span
+        var edges: [Edge] = []
+        for index in outcomes.indices {
+            // Neighbouring times mostly have the same outcome, and comparing is quicker than
+            // hashing.
+            if index > 0, outcomes[index].hasSameEdge(as: outcomes[index - 1]) { continue }
+            edges.append(
+                Edge(
+                    target: internState(outcomes[index].state),
+                    messages: outcomes[index].messages.map { internMessage($0) }.sorted(),
+                    violations: outcomes[index].violations))
         }
         return Set(edges).sorted()
     }
@@ -119,6 +125,12 @@ struct PeerStateGraph {
         let number = knownMessages.intern(message)
         if number == known { inboxes[message.to.index].append(number) }
         return number
+    }
+}
+
+extension StepOutcome {
+    fileprivate func hasSameEdge(as other: StepOutcome) -> Bool {
+        messages == other.messages && violations == other.violations && state == other.state
     }
 }
 

@@ -59,9 +59,8 @@ struct SuccessorGenerator {
         func stepOutcomes(_ input: NodeInput, answering request: InFlightMessage? = nil)
             -> [StepOutcome]
         {
-            addingReleaseVariants(to: variants, for: input).compactMap {
-                runNodeStep(state, $0, input, answering: request)
-            }
+            let nodes = addingReleaseVariants(to: variants, for: input)
+            return outcomes(of: input, in: state, timedNodes: nodes.span, answering: request)
         }
         switch action {
         case .clockAdvance:
@@ -130,41 +129,66 @@ struct SuccessorGenerator {
         }
     }
 
-    /// Delivers an input to a peer's node, saves whatever the node asks to save, and checks the
-    /// invariants.
-    ///
-    /// `timedNode` is a copy of `state.node` with concrete times filled in. The result is `nil` if
-    /// the step changes nothing, or if it leads to a term beyond the bounds.
-    private func runNodeStep(
-        _ state: PeerState, _ timedNode: RaftNode, _ input: NodeInput,
-        answering request: InFlightMessage?
-    ) -> StepOutcome? {
-        var node = timedNode
-        var disk = state.disk
+    /// What a step does besides changing the node.
+    private struct StepEffects {
+        var disk: PeerDisk
         var observations: [Observation] = []
         var envelopes: [Envelope] = []
-        var inputs = [input]
-        while !inputs.isEmpty {
-            let output = deliver(inputs.removeFirst(), to: &node)
-            observations += output.observations
-            envelopes += output.requests
-            envelopes +=
-                output.release { change in
-                    disk.write(change)
-                    inputs.append(.event(.persisted(change)))
-                }.replies
-            if inputs.isEmpty, !node.isRecordSaved, let record = node.record {
-                disk.record = record
-                inputs.append(.reconfiguration(.saved(record)))
+    }
+
+    /// Delivers an input to each of `timedNodes`, which are copies of `state.node` with concrete
+    /// times filled in.
+    ///
+    /// A step is left out if it changes nothing, or if it leads to a term beyond the bounds. That
+    /// is true of most steps, and a node is large, so this loop copies each node only once.
+    private func outcomes(
+        of input: NodeInput, in state: PeerState, timedNodes: Span<RaftNode>,
+        answering request: InFlightMessage?
+    ) -> [StepOutcome] {
+        var outcomes: [StepOutcome] = []
+        for index in timedNodes.indices {
+            var node = timedNodes[index]
+            var effects = StepEffects(disk: state.disk)
+            runNodeStep(input, on: &node, &effects)
+            guard node.durable.term.number <= UInt64(bounds.terms) else { continue }
+            if effects.envelopes.isEmpty, effects.disk == state.disk, node == timedNodes[index] {
+                continue
             }
+            outcomes.append(
+                checkedOutcome(
+                    of: input, in: state, from: timedNodes[index], to: node, effects,
+                    answering: request))
+        }
+        return outcomes
+    }
+
+    /// Delivers an input to a node, and then whatever the server would deliver in response.
+    private func runNodeStep(
+        _ input: NodeInput, on node: inout RaftNode, _ effects: inout StepEffects
+    ) {
+        let output = deliver(input, to: &node)
+        var savedChange: DurableChange?
+        effects.observations += output.observations
+        effects.envelopes += output.requests
+        effects.envelopes += output.release { savedChange = $0 }.replies
+        if let savedChange {
+            effects.disk.write(savedChange)
+            runNodeStep(.event(.persisted(savedChange)), on: &node, &effects)
+        } else if !node.isRecordSaved, let record = node.record {
+            effects.disk.record = record
+            runNodeStep(.reconfiguration(.saved(record)), on: &node, &effects)
+        } else if node.lacksOwnEntry, hasRoomForEntry(in: node) {
             // Like the real server, make a new leader begin its term with an entry of its own,
             // unless all logs are empty.
-            if inputs.isEmpty, node.lacksOwnEntry, hasRoomForEntry(in: node) {
-                inputs.append(.event(.proposed(command: [])))
-            }
+            runNodeStep(.event(.proposed(command: [])), on: &node, &effects)
         }
-        guard node.durable.term.number <= UInt64(bounds.terms) else { return nil }
-        if envelopes.isEmpty, disk == state.disk, node == timedNode { return nil }
+    }
+
+    /// Checks the invariants of a step, and returns its outcome without times.
+    private func checkedOutcome(
+        of input: NodeInput, in state: PeerState, from timedNode: RaftNode, to node: RaftNode,
+        _ effects: StepEffects, answering request: InFlightMessage?
+    ) -> StepOutcome {
         var invariants = Invariants()
         switch input {
         case .event(let event, _):
@@ -174,17 +198,17 @@ struct SuccessorGenerator {
         case .reconfiguration: break
         }
         invariants.check(node)
-        for envelope in envelopes { invariants.check(envelope, from: node) }
+        for envelope in effects.envelopes { invariants.check(envelope, from: node) }
         var outcome = StepOutcome(
             state: PeerState(
-                node: timeAbstraction.erasingTimes(of: node), disk: disk,
+                node: timeAbstraction.erasingTimes(of: node), disk: effects.disk,
                 incarnation: state.incarnation),
-            messages: envelopes.map {
+            messages: effects.envelopes.map {
                 InFlightMessage(
                     $0.message, from: node, to: $0.to,
                     incarnation: $0.message.isReply ? request?.incarnation ?? 0 : state.incarnation)
             },
-            observations: observations, violations: invariants.broken)
+            observations: effects.observations, violations: invariants.broken)
         // Real peers also forward records to each other. The writer's own message can arrive at any
         // time, so it stands in for the forwarded copies.
         if case .reconfiguration(.write) = input, let record = node.record {
