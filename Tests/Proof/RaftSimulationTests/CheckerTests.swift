@@ -126,7 +126,7 @@ struct LeaseCheckerTests {
         let one = try settled(seed: 1)
         let other = try settled(seed: 2)
         var checker = LeaseChecker(peers: 2)
-        let peers = [one.leader, other.leader]
+        let peers = SimulatedPeers([one.leader, other.leader])
         #expect(checker.checkCurrentLease(of: 0, peers, at: one.cluster.now) == [])
         #expect(checker.hasLease(0, at: one.cluster.now))
         let text = checker.checkCurrentLease(of: 1, peers, at: other.cluster.now)
@@ -153,7 +153,7 @@ struct LeaseCheckerTests {
         other.leader.clock = SimulatedClock(
             reading: Int64((lease + left).microseconds) - 10_000, at: began + 40_000)
         var checker = LeaseChecker(peers: 2)
-        let peers = [new, other.leader]
+        let peers = SimulatedPeers([new, other.leader])
         #expect(checker.checkCurrentLease(of: 0, peers, at: began + -50_000) == [])
         #expect(checker.checkCurrentLease(of: 1, peers, at: began + 40_000) == [])
         let text = checker.checkCurrentLease(of: 0, peers, at: began + 100_000)
@@ -168,7 +168,7 @@ struct LeaseCheckerTests {
         let now = cluster.now
         let term = leader.node.durable.term
         var checker = LeaseChecker(peers: 1)
-        #expect(checker.checkCurrentLease(of: 0, [leader], at: now) == [])
+        #expect(checker.checkCurrentLease(of: 0, SimulatedPeers([leader]), at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
         checker.recordRelease(of: 0, in: Term(term.number - 1), at: now)
         #expect(checker.hasLease(0, at: now + 202), "the last will is for another term")

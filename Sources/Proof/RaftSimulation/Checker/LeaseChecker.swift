@@ -59,7 +59,7 @@ struct LeaseChecker: Sendable {
 
     /// Reads a peer's current lease from its node, and checks that it overlaps with no other peer's
     /// lease.
-    mutating func checkCurrentLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime)
+    mutating func checkCurrentLease(of index: Int, _ peers: SimulatedPeers, at now: TrueTime)
         -> [String]
     {
         // Calling `SimulatedPeer.lease(at:)` here would copy the whole peer in each step.

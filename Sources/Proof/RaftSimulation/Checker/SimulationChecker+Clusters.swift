@@ -45,7 +45,7 @@ extension SimulationChecker {
     /// bootstrap with the same peer ids is still in progress, the machine joins the latest such
     /// bootstrap. Otherwise, it begins a new cluster.
     mutating func recordBootstrapAttempt(
-        of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
+        of index: Int, _ node: RaftNode, _ peers: SimulatedPeers, _ addresses: SimulatedAddresses,
         at now: TrueTime
     ) {
         let ids = peers[index].file.ids
@@ -78,7 +78,7 @@ extension SimulationChecker {
     /// recently heard from a member of that cluster, or its cluster file lists a member that was
     /// reachable the whole time.
     private func reasonNotToBootstrap(
-        by index: Int, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses, at now: TrueTime
+        by index: Int, _ peers: SimulatedPeers, _ addresses: SimulatedAddresses, at now: TrueTime
     ) -> String? {
         let own = machines[index]
         let file = peers[index].file
@@ -106,7 +106,7 @@ extension SimulationChecker {
     /// A new cluster id can come from a recovery. If no operator requested that recovery, this
     /// method checks that the peer was allowed to begin it, and returns any violations.
     mutating func trackMembershipRecord(
-        _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: [SimulatedPeer],
+        _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: SimulatedPeers,
         at now: TrueTime
     ) -> [String] {
         guard record.clusterID != machines[index].clusterID else { return [] }
@@ -144,7 +144,7 @@ extension SimulationChecker {
     /// drop a voter that is evidently alive. A voter counts as alive if the peer has heard from it
     /// within the minimum election timeout.
     private func checkAutomaticRecovery(
-        _ record: MembershipRecord, by index: Int, _ peers: [SimulatedPeer], at now: TrueTime
+        _ record: MembershipRecord, by index: Int, _ peers: SimulatedPeers, at now: TrueTime
     ) -> [String] {
         guard peers[index].file.mayBootstrap else {
             return ["it recovers by itself, although its file forbids that"]
@@ -224,7 +224,7 @@ extension SimulationChecker {
     /// Call this method after the write. `old` is the position at which the disk's log ended before
     /// the write.
     func checkLastCopyOfEntrySurvives(
-        previousLogEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
+        previousLogEnd old: LogPosition, _ peers: SimulatedPeers, _ removedDisks: [SimulatedDisk]
     ) -> [String] {
         for cluster in clusters {
             guard let parent = cluster.parent, let (term, inherited) = cluster.firstLeader,

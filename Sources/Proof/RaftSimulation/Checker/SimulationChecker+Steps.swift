@@ -13,7 +13,7 @@ extension SimulationChecker {
     /// Replies that are still waiting for a disk write are checked too. `instant` is the time on
     /// the peer's own clock, and `now` is the true time.
     mutating func checkNodeStep(
-        _ step: NodeStep, of index: Int, _ peers: [SimulatedPeer], at instant: Instant,
+        _ step: NodeStep, of index: Int, _ peers: SimulatedPeers, at instant: Instant,
         _ now: TrueTime
     ) -> [String] {
         let node = step.new
@@ -64,7 +64,7 @@ extension SimulationChecker {
     /// Checks one step of a server, including the state of its node, the hooks that it requests and
     /// the lines that it logs.
     mutating func checkServerStep(
-        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: [SimulatedPeer],
+        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: SimulatedPeers,
         at instant: Instant
     ) -> [String] {
         let node = peers[index].node
@@ -114,7 +114,7 @@ extension SimulationChecker {
     ///
     /// A candidate's vote for itself counts from this moment. For a leader, this method compares
     /// the match indices with the followers' disks, and checks the lease.
-    mutating func checkAfterSave(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime)
+    mutating func checkAfterSave(_ index: Int, _ peers: SimulatedPeers, at now: TrueTime)
         -> [String]
     {
         let state = peers[index].disk.state
@@ -144,7 +144,7 @@ extension SimulationChecker {
     /// disk. The result is `nil` if the disk id is unknown, or if no machine in the leader's
     /// cluster has that disk.
     private func followerMachineIndex(
-        of id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
+        of id: NodeID, leaderIndex index: Int, _ leader: RaftNode, _ peers: SimulatedPeers
     ) -> Int? {
         guard settings.changesMachines else { return id.index }
         guard let record = peers[index].disk.record, record.stamp == machines[index].recordStamp,
@@ -160,8 +160,7 @@ extension SimulationChecker {
     ///
     /// Leases rely on all peers having the same timing, so runs with different timings skip this
     /// check.
-    mutating func checkLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String]
-    {
+    mutating func checkLease(of index: Int, _ peers: SimulatedPeers, at now: TrueTime) -> [String] {
         settings.timings.isEmpty ? leases.checkCurrentLease(of: index, peers, at: now) : []
     }
 
@@ -169,7 +168,7 @@ extension SimulationChecker {
     ///
     /// Among other things, the peer must already have saved everything that the message promises.
     mutating func checkOutgoingMessage(
-        _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
+        _ envelope: Envelope, from index: Int, _ peers: SimulatedPeers, at now: TrueTime
     ) -> [String] {
         let isSaved = peers[index].hasSavedStateRequired(by: envelope.message, to: envelope.to)
         var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]

@@ -36,7 +36,7 @@ package struct SimulatedCluster: Sendable {
     ///
     /// The initial machines have the peer ids 1, 2, 3 and so on. A machine that is added later can
     /// have any id.
-    var peers: [SimulatedPeer] = []
+    var peers = SimulatedPeers()
 
     var network: SimulatedNetwork
 

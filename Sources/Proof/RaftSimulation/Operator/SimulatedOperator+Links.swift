@@ -172,7 +172,7 @@ extension SimulatedOperator {
     /// Moves the service to a random machine, so that a follower may have a higher priority.
     mutating func moveServiceToRandomMachine() {
         guard let leader = serviceHost else { return }
-        cluster.sendQuery(.transfer(to: generator.pick(peers).id), to: leader)
+        cluster.sendQuery(.transfer(to: generator.pick(peers.map(\.id))), to: leader)
         cluster.runForAFewSeconds()
     }
 }

@@ -22,7 +22,7 @@ struct SimulatedOperator: Sendable {
     var cluster: SimulatedCluster
 
     var settings: Settings { cluster.settings }
-    var peers: [SimulatedPeer] { cluster.peers }
+    var peers: SimulatedPeers { cluster.peers }
     var now: TrueTime { cluster.now }
     var quorum: Int { peers.count / 2 + 1 }
 

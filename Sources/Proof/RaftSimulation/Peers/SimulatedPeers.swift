@@ -1,0 +1,22 @@
+/// The machines of a simulated cluster, by index.
+///
+/// An array would copy a whole `SimulatedPeer`, which is several kilobytes, to read one property of
+/// it. This collection lends the peer instead.
+struct SimulatedPeers: RandomAccessCollection, Sendable {
+    private var peers: [SimulatedPeer]
+
+    init(_ peers: [SimulatedPeer] = []) { self.peers = peers }
+
+    var startIndex: Int { 0 }
+    var endIndex: Int { peers.count }
+
+    subscript(index: Int) -> SimulatedPeer {
+        @inline(__always) _read {
+            let span = peers.span
+            yield span[index]
+        }
+        @inline(__always) _modify { yield &peers[index] }
+    }
+
+    mutating func append(_ peer: SimulatedPeer) { peers.append(peer) }
+}
