@@ -161,6 +161,13 @@ struct HealthCheckerTests {
         checker.waiveTimeout()
         #expect(checker.checkStep(failure, [], at: instant(1_101)) == [])
     }
+
+    @Test("the checker does not blame a new guard for a health check that died with the old one")
+    func newGuard() {
+        var checker = running()
+        #expect(checker.checkStep(.guardStarted(cleaningUpAfter: nil), [], at: instant(500)) == [])
+        #expect(checker.checkStep(.daemonDied, [.killAll], at: instant(6_000)) == [])
+    }
 }
 
 @Suite("The simulator's checks of the leader-change hook")

@@ -89,6 +89,9 @@ struct HealthChecker: Sendable {
             if end == .status(0) { recordPassedCheck() } else { recordFailedCheck(at: now, plan) }
             return checkTimeout(at: now, plan)
         case .guardStarted:
+            // The service and its check have died with the previous guard.
+            run = nil
+            check = nil
             isPaused = false
             isOrderedToKeepGrace = false
         case .order(.pause(let isOn)):
