@@ -47,6 +47,16 @@ struct TrialTests {
         #expect(study.quantile(1) < 400_000)
     }
 
+    @Test(
+        "a leader must survive a reload, unless the handshakes for a new key outlast its lease",
+        arguments: [(false, 150_000, true), (true, 50_000, true), (true, 60_000, false)])
+    func reload(hasKeys: Bool, roundTrip: Int, mustStay: Bool) {
+        var settings = Settings(peers: 3, seed: 1)
+        settings.hasKeys = hasKeys
+        settings.latency = 1...Int64(roundTrip / 2)
+        #expect((settings.failoverLimits(for: .reload).terms == 0) == mustStay)
+    }
+
     @Test("a failover benchmark computes its quantiles from each run's time without a leader")
     func quantiles() {
         let study = study(.silence, peers: 3)

@@ -33,7 +33,8 @@ package enum LeadershipTrial: String, Hashable, Sendable, CaseIterable, CustomSt
 
     /// The peers reload their files one after another, and rotate their key if they have one.
     ///
-    /// The leader must stay in office.
+    /// The leader must stay in office, unless its lease is too short for the handshakes that follow
+    /// the removal of a key.
     case reload
 
     /// The leader can send but no longer receive.

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 
 extension Settings {
     /// Returns how many terms, and how many microseconds without a leader, a healthy cluster may
@@ -10,11 +11,11 @@ extension Settings {
     func failoverLimits(for trial: LeadershipTrial) -> (terms: Int, leaderlessTime: Int64) {
         // Without probing, no peer notices a missing leader before its election timeout, and two
         // peers can time out together.
-        guard timing.isProbing || trial == .reload else {
-            return (6, 8 * longestTimeout + failoverTime)
-        }
+        let slowFailover = (6, 8 * longestTimeout + failoverTime)
+        guard timing.isProbing || trial == .reload else { return slowFailover }
         switch trial {
-        case .forgedRefusals, .restartBesideDeaf, .reload: return (0, 0)
+        case .forgedRefusals, .restartBesideDeaf: return (0, 0)
+        case .reload: return hasKeys && !leaseSurvivesKeyRemoval ? slowFailover : (0, 0)
         case .kill, .silence, .restart:
             // With two peers, there is no majority until the leader returns.
             let returnTime = peers < 3 ? 2 * longestTimeout : 0
@@ -34,6 +35,16 @@ extension Settings {
             let wait = hasAtMostTwoEligiblePeers ? longestTimeout : 0
             return (3, 50_000 + heartbeat + electionTime + wait)
         }
+    }
+
+    /// Whether a leader renews its lease in time while the peers remove an old key.
+    ///
+    /// A peer that removes a key starts its sessions anew, which delays the renewal by one round
+    /// trip. The delays add up if both ends of a link do that in quick succession.
+    private var leaseSurvivesKeyRemoval: Bool {
+        var timing = timing
+        if command != nil { timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd }
+        return timing.fits(roundTrip: .microseconds(3 * longestRoundTrip))
     }
 
     // MARK: Upper bounds for the phases of a trial, in microseconds
