@@ -158,7 +158,7 @@ packages() {
 
 # The Swift tests -----------------------------------------------------------------------------------
 
-# Runs a command that starts `swift test`, and fails unless it has run some tests.
+# Runs a command that starts Swift tests, and fails unless it has run some tests.
 run_tests() {
     "$@" 2>&1 | tee "$state/$step.output"
     grep -qE 'Test run with [1-9][0-9]* tests? .*passed' "$state/$step.output" || fail "no tests were run"
@@ -173,9 +173,14 @@ readme_command() {
 # The long tests of these modules read no clock, and would keep the others from their threads for minutes.
 computing='^(Raft|RaftSimulation|RaftExploration|Members)Tests\.'
 
-computing_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --filter "$computing"; }
+# Starts the test program directly. `swift test` locks the build for as long as it runs, so this step and the next
+# would wait for each other.
+computing_tests() {
+    RAFT_LONG_TESTS=1 run_tests .build-docc/debug/raftPackageTests.xctest --testing-library swift-testing \
+        --filter "$computing"
+}
 
-clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip "$computing"; }
+clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip-build --skip "$computing"; }
 
 # Checks that tests are skipped, and do not fail, if root has only the capabilities of a default Docker container.
 # The step clock-tests runs the same tests with all rights.
