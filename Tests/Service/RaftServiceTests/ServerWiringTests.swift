@@ -74,6 +74,8 @@ struct ServerWiringTests {
         rig.take(.inspected(inspection))
         rig.lead()
         rig.take(.guardReport(.started(Term(5), process: 812)))
+        inspection.startDoubts.append("a doubt that is newer than the run")
+        rig.take(.inspected(inspection))
         rig.leadOn(for: .milliseconds(5_100))
         #expect(rig.server.disprovedStartDoubts == ["no /opt/app"])
     }

@@ -81,10 +81,14 @@ struct StoreSocketTests {
         look(at: 0)
         rig.replyAsPeers([2])
         rig.take(try put("b"))
-        for seconds in [3, 5, 6] { look(at: seconds) }
+        look(at: 3)
+        var early = monitor
+        for seconds in [5, 6] { look(at: seconds) }
         rig.hear(.probe(Probe(term: Term(6))), from: 2)
         for seconds in [7, 20] { look(at: seconds) }
         #expect(events == [nil, nil, nil, "storeStalled", nil, nil])
+        let line = early.checkCommitProgress(rig.server.node, at: .zero + .seconds(6))
+        #expect(line == nil, "a peer that was deposed in time logs no stall")
     }
 
     @Test("the server logs a store that is stalled or full")

@@ -39,6 +39,7 @@ struct AddressRuleTests {
         reports.expect(.withAddress, [.addAddress], "idle, \(address), holdsAddresses")
         reports.expect(.withAddress, [.addAddress, .removeAddress, .wait(1_000)], later)
         reports.expect(.withAddress, [.wait(1), appear, .wait(999)], later)
+        reports.expect(.withAddress, [.addAddress, appear, .wait(1_000), .removeAddress], later)
         reports.expect(
             .withAddress, [appear, .wait(1_000)], "\(later), holdsAddresses, hasStrayAddress")
         reports.expect(.withAddress, [loss], "cannotStart, reason no carrier, \(address), isUnfit")

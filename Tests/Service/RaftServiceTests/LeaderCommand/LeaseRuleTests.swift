@@ -163,6 +163,8 @@ struct LeaseRuleTests {
         effects.expect(.command, [.start, .cannotKill], "log commandCannotEnd")
         rests.expect(.command, [.start, .stopped], "0 ms")
         rests.expect(.units, [.start, remains], "297 ms")
+        rests.expect(
+            .withCleanup, [.start, .leaseLeft(9), .report(.cleanupFailed(.tookTooLong))], "9 ms")
         rests.expect(.standby, [.promote, .cannotKill, .stopped, .start, .cannotKill], "297 ms")
     }
 }

@@ -43,6 +43,7 @@ struct RunRuleTests {
         effects.expect(.checked, [.start, .stoppedByCheck], resign)
         effects.expect(.checked, [.start, .pause, .stoppedByCheck], restart)
         effects.expect(.checked, [.start, .pause, .crash], resign)
+        effects.expect(.exiting, [.start, .stoppedByCheck], "log commandEnded, exit with 1")
         effects.expect(.standby, [.start, .crash], restart)
         effects.expect(.standby, [.promote, .started(812), .crash], resign)
         effects.expect(.command, [.start, .stop, .end(.shutdown, .status(0))], "log commandEnded")
@@ -78,6 +79,7 @@ struct RunRuleTests {
         effects.expect(.standby, [.start], "log standbyStarted")
         effects.expect(.units, [.start, .started(900)], "nothing")
         effects.expect(.command, [.start, .stop, .stopped], "log commandEnded")
+        effects.expect(.command, [.start, .suspend, .suspend], "nothing")
         effects.expect(.addressOnly, [.start], "nothing")
         effects.expect(.addressOnly, [.start, .stop, .stopped], "nothing")
         effects.expect(.addressOnly, [.start, .end(.lease, .status(0))], "log commandEnded")
@@ -138,6 +140,20 @@ struct RunRuleTests {
         advice.expect(.command, [.start, .renew, expire, look], "800 ms")
         advice.expect(.command, [.start, expire, .follow, look], "800 ms")
         advice.expect(.command, [.start, expire, .follow, look, .wait(500), look], "800 ms")
+    }
+
+    @Test("the history shows an outage from each failure until the next start")
+    func history() {
+        let outages = CommandStories {
+            var cluster = $0.cluster
+            guard case .leaderChanges(let page)? = cluster.ask(.leaderChanges(after: 0)) else {
+                return "no reply"
+            }
+            return Rig.list(page.changes.flatMap(\.downtimes).map { "\($0.cause)" })
+        }
+        outages.expect(.command, [.start], "nothing")
+        outages.expect(.command, [.manage, .cannotStart], "failed")
+        outages.expect(.command, [.start, .crash, .renew, .start, .guardDies], "failed, lostGuard")
     }
 
     @Test("a report counts at most the last 1,000 interruptions, and the metric counts them all")
