@@ -13,23 +13,18 @@ struct CommandEndTests {
     )
     func restart() {
         var rig = Rig.running()
-        var backoffs: [Int64] = []
-        for _ in 1...9 {
+        for backoff in [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000] {
             rig.take(.commandEnded(3, .itself))
             #expect(rig.state()?.command?.state == .backingOff)
-            let ended = rig.now
-            let orders = rig.orders.count { if case .start = $0 { true } else { false } }
-            while rig.orders.count(where: { if case .start = $0 { true } else { false } }) == orders
-            {
-                rig.leadOn(for: .milliseconds(1))
-            }
-            backoffs.append((rig.now - ended).milliseconds)
+            let orders = rig.orders.count
+            rig.leadOn(for: .milliseconds(backoff - 1))
+            #expect(rig.orders.count == orders)
+            rig.leadOn(for: .milliseconds(1))
+            #expect(
+                rig.orders.dropFirst(orders).contains {
+                    if case .start = $0 { true } else { false }
+                })
             rig.take(.guardReport(.started(Term(5), process: 900)))
-        }
-        for (backoff, expected) in zip(
-            backoffs, [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000])
-        {
-            #expect(expected...expected + 2 ~= Int(backoff))
         }
         let report = rig.state()?.command
         #expect(report?.exits == 9)
