@@ -10,27 +10,29 @@ import Testing
 
 @Suite("The steps that raftctl init, join, update and leave plan")
 struct SetupPlanTests {
-    private let paths = SetupPaths(name: "web")
+    let paths = SetupPaths(name: "web")
     private let gate = "/etc/systemd/system/app.service.d/raft-web.conf"
     private let bootLink = "/etc/systemd/system/multi-user.target.wants/app.service"
-    private let app: UnitName
-    private let initRequest: InitRequest
+    let app: UnitName
+    let initRequest: InitRequest
 
     init() throws {
         app = try #require(UnitName("app"))
         initRequest = try Self.makeInitRequest("")
     }
 
-    private static func makeInitRequest(_ options: String) throws -> InitRequest {
-        let words = "init web db1 db2 db3 --unit app \(options)".split(separator: " ")
+    private static func makeInitRequest(_ options: String, machines: String = "db1 db2 db3") throws
+        -> InitRequest
+    {
+        let words = "init web \(machines) --unit app \(options)".split(separator: " ")
         guard case .run(let arguments) = try Raftctl.syntax.parse(words.map(String.init)) else {
             throw UsageError("it prints something instead")
         }
         return try InitRequest(arguments)
     }
 
-    private func setup(_ options: String = "") throws -> ValidatedSetup {
-        let request = try Self.makeInitRequest(options)
+    func setup(_ options: String = "", machines: String = "db1 db2 db3") throws -> ValidatedSetup {
+        let request = try Self.makeInitRequest(options, machines: machines)
         let files = SharedClusterFiles(
             clusterFileText: request.clusterFileText, keyFileText: "secret",
             service: request.service)
@@ -40,13 +42,13 @@ struct SetupPlanTests {
             execStart: try #require(ExecStartLine(arguments: ["/usr/bin/raftd"])))
     }
 
-    private func invitation(to setup: ValidatedSetup) -> Invitation {
+    func invitation(to setup: ValidatedSetup) -> Invitation {
         Invitation(name: "web", files: setup.files, clusterIDs: [7], version: .init())
     }
 
     /// A machine that belongs to no cluster, and on which the service's unit is enabled and
     /// running.
-    private var plainMachine: MachineFacts {
+    var plainMachine: MachineFacts {
         var facts = MachineFacts(
             installedState: InstalledClusterState(paths: paths), cluster: "web")
         facts.bootLinks["app.service"] = [.init(path: bootLink, target: "/lib/app.service")]
@@ -55,7 +57,7 @@ struct SetupPlanTests {
     }
 
     /// Returns a machine on which `setup()` is installed and whose peer is running.
-    private func member(among count: UInt64 = 3) throws -> MachineFacts {
+    func member(among count: UInt64 = 3) throws -> MachineFacts {
         var facts = MachineFacts(
             installedState: InstalledClusterState(paths: paths), cluster: "web")
         for case .write(let path, let text, _, _) in SetupPlan.writeFileSteps(
@@ -78,7 +80,7 @@ struct SetupPlanTests {
         return facts
     }
 
-    private func isOrdered(_ steps: [SetupStep], in plan: SetupPlan) -> Bool {
+    func isOrdered(_ steps: [SetupStep], in plan: SetupPlan) -> Bool {
         plan.steps.filter(steps.contains) == steps
     }
 
@@ -254,7 +256,7 @@ struct SetupPlanTests {
         "a file's owner and mode are reset only if the peer cannot use it, and the outcome says so")
     func accessResets() throws {
         let cases: [(mode: UInt32, isReadable: Bool, resets: Int)] = [
-            (0o440, true, 0), (0o600, false, 1), (0o644, true, 1),
+            (0o440, true, 0), (0o600, false, 1), (0o644, true, 1), (0o602, true, 1),
         ]
         let new = try setup()
         for (mode, isReadable, count) in cases {
@@ -292,7 +294,7 @@ struct SetupPlanTests {
     }
 
     /// Returns the lines of a dry run, with short names for the paths.
-    private func preview(_ plan: SetupPlan) -> [String] {
+    func preview(_ plan: SetupPlan) -> [String] {
         plan.dryRunLines(paths).map {
             $0.replacing("Would ", with: "").replacing("/etc/systemd/system/", with: "")
         }

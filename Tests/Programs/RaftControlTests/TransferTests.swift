@@ -112,6 +112,24 @@ struct TransferTests {
         #expect(try warning { $0[0].isPaused = true } == nil)
     }
 
+    @Test("the warning names the peer with the highest priority among those that can take over")
+    func mostPreferredPeer() throws {
+        let json = """
+            {"cluster": "demo", "preempt": true, "peers": [{"id": 1, "address": "db1:7001"},
+            {"id": 2, "address": "db2:7001", "priority": 2},
+            {"id": 3, "address": "db3:7001", "priority": 3}]}
+            """
+        let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "demo.json")
+        func preferred(_ change: (inout [StateReport]) -> Void) throws -> String? {
+            try ClusterView(of: servingView { change(&$0) }.reports, in: file)
+                .preemptionWarning(for: NodeID(1), formerLeader: NodeID(2))
+                .map { String($0.prefix { $0 != "," }) }
+        }
+        verify(try preferred { _ in }, is: "db3 is preferred")
+        verify(try preferred { $0[2].isDrained = true }, is: "db2 is preferred")
+        verify(try preferred { $0[2].command?.failing = .check }, is: "db2 is preferred")
+    }
+
     @Test(
         "if a peer refuses a request because it came from another machine, the error says where to run the command"
     )
