@@ -31,13 +31,15 @@ struct RecordedVerdictTests {
     )
     func statuses() throws {
         let views = try faultyViews()
+        let file = try cluster(of: 1)
         var all = ""
         for view in views {
-            let metrics = try cluster(of: 1).metricsText(of: [], at: [], fullView: view)
+            let metrics = file.metricsText(of: [], at: [], fullView: view)
             let last = view.peers[view.peers.count - 1]
+            let verdict = view.verdict
             let results = [
-                view.verdict.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),
-                view.verdict.isReady, view.notReadyMessage(for: last) == nil,
+                verdict.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),
+                verdict.isReady, view.notReadyMessage(for: last) == nil,
                 view.reasonNotToStop([last.id]) == nil,
             ]
             all += String(results.reduce(0) { $0 * 2 + ($1 ? 1 : 0) }, radix: 32)
