@@ -38,7 +38,6 @@ struct ClusterRequestHandler {
     ///
     /// Some of them may have closed since.
     private var streams: [Int] = []
-    private let page: Response
     private var lastView: ClusterView?
     private var lastVerdict: String?
     private var timersSentAt: Instant?
@@ -54,16 +53,18 @@ struct ClusterRequestHandler {
     /// yet.
     private var newWatchers: [Int] = []
 
+    /// The live page, which all clusters share because its scripts take long to hash.
+    private static let page = Response(
+        .ok, .html, ClusterVisualizationPage.live.html,
+        contentSecurityPolicy: ClusterVisualizationPage.live.contentSecurityPolicy
+            + "; frame-ancestors 'none'")
+
     init(_ configuration: ClusterConfiguration, named name: String? = nil, hosts: AllowedHostNames)
     {
         self.name = name
         self.configuration = configuration
         self.hosts = hosts
         headlineBuilder = HeadlineBuilder(MachineNames(configuration))
-        page = Response(
-            .ok, .html, ClusterVisualizationPage.live.html,
-            contentSecurityPolicy: ClusterVisualizationPage.live.contentSecurityPolicy
-                + "; frame-ancestors 'none'")
     }
 
     /// The ids of the open connections that receive this cluster's event stream.
@@ -123,7 +124,7 @@ struct ClusterRequestHandler {
         var hasNewWatcher = false
         for (number, path) in waitingRequests where queryKind(for: path) == nil {
             switch path {
-            case "/": server.respond(page, to: number, at: now)
+            case "/": server.respond(Self.page, to: number, at: now)
             case "*": server.respond(Response(.ok), to: number, at: now)
             case "/events": if startEventStream(number, at: now) { hasNewWatcher = true }
             default: server.respond(Response(.notFound), to: number, at: now)

@@ -49,7 +49,23 @@ struct RolloutPlan {
     let hasService: Bool
 
     /// The peers with a new name or address that are down, or will be when the steps are run.
-    var displacedPeers: [NodeID] = []
+    let displacedPeers: [NodeID]
+
+    /// The verdict on `view`, which is stored because the steps consult it many times.
+    private let verdict: Verdict
+
+    init(
+        ownID: NodeID, view: ClusterView, file: ClusterConfiguration, peersNeedingRestart: [NodeID],
+        hasService: Bool, displacedPeers: [NodeID]
+    ) {
+        self.ownID = ownID
+        self.view = view
+        self.file = file
+        self.peersNeedingRestart = peersNeedingRestart
+        self.hasService = hasService
+        self.displacedPeers = displacedPeers
+        verdict = view.verdict
+    }
 
     var leader: NodeID? { view.leaderReport?.id }
     private var listedPeers: [NodeID] { file.peers.map(\.id) }
@@ -147,16 +163,16 @@ struct RolloutPlan {
 
     /// Whether `wait --ready` can succeed once all steps are done.
     private var canBecomeReady: Bool {
-        silentMembers.isEmpty && view.verdict.worstFinding(among: [.successorsDrained]) == nil
+        silentMembers.isEmpty && verdict.worstFinding(among: [.successorsDrained]) == nil
     }
 
     /// Whether the service is broken already, so that the update may be its fix.
-    private var isServiceFailing: Bool { view.verdict.leaderServiceStatus == .failing }
+    private var isServiceFailing: Bool { verdict.leaderServiceStatus == .failing }
 
     /// Returns whether a peer cannot run the service until a restart gives it the new settings.
     private func awaitsRepair(_ id: NodeID) -> Bool {
         isServiceFailing
-            || view.verdict.worstFinding(among: [.networkUnfit, .noSuccessor], about: id) != nil
+            || verdict.worstFinding(among: [.networkUnfit, .noSuccessor], about: id) != nil
     }
 
     /// Returns the wait that precedes the restarts of the `remaining` peers, and so must not depend
