@@ -98,9 +98,8 @@ extension SetupCommandTests {
                     """)
             let wider = try FakeMachine.invitation(
                 "db1 db2 db3 db4 --on-exit resign -- app", version: 3)
-            // db4 never answers, so a longer wait for it would change nothing.
             verify(
-                try machine.effects(of: "join --timeout 500ms", input: wider.text),
+                try machine.effects(of: "join", input: wider.text),
                 is: """
                     This machine has reloaded raftd@demo as db1.
                     Removed: --check-command false
