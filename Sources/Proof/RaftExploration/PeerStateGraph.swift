@@ -100,8 +100,8 @@ struct PeerStateGraph {
         let outcomes = outcomes.span
         var edges: [Edge] = []
         for index in outcomes.indices {
-            // Neighbouring times mostly have the same outcome, and comparing is quicker than
-            // hashing.
+            // Consecutive timing variants mostly have the same outcome, and comparing is quicker
+            // than hashing.
             if index > 0, outcomes[index].hasSameEdge(as: outcomes[index - 1]) { continue }
             edges.append(
                 Edge(

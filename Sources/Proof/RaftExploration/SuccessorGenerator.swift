@@ -139,8 +139,9 @@ struct SuccessorGenerator {
     /// Delivers an input to each of `timedNodes`, which are copies of `state.node` with concrete
     /// times filled in.
     ///
-    /// A step is left out if it changes nothing, or if it leads to a term beyond the bounds. That
-    /// is true of most steps, and a node is large, so this loop copies each node only once.
+    /// A step is left out if it changes nothing, or if it leads to a term beyond the bounds.
+    ///
+    /// The explorer spends most of its time here, so the loop copies each node only once.
     private func outcomes(
         of input: NodeInput, in state: PeerState, timedNodes: Span<RaftNode>,
         answering request: InFlightMessage?
