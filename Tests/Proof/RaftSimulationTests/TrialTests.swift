@@ -57,6 +57,12 @@ struct TrialTests {
         #expect((settings.failoverLimits(for: .reload).terms == 0) == mustStay)
     }
 
+    @Test("a restart among two peers may take one more term, because its first election is lost")
+    func restartAmongTwo() {
+        let terms = [2, 3].map { Settings(peers: $0, seed: 1).failoverLimits(for: .restart).terms }
+        #expect(terms == [3, 2])
+    }
+
     @Test("a failover benchmark computes its quantiles from each run's time without a leader")
     func quantiles() {
         let study = study(.silence, peers: 3)

@@ -17,10 +17,12 @@ extension Settings {
         case .forgedRefusals, .restartBesideDeaf: return (0, 0)
         case .reload: return hasKeys && !leaseSurvivesKeyRemoval ? slowFailover : (0, 0)
         case .kill, .silence, .restart:
-            // With two peers, there is no majority until the leader returns.
-            let returnTime = peers < 3 ? 2 * longestTimeout : 0
+            // With two peers, there is no majority until the leader returns. The election
+            // that its guard orders at once is therefore lost, and uses up a term.
+            let (lostTerms, returnTime) = peers < 3 ? (1, 2 * longestTimeout) : (0, 0)
             let usual = (trial == .silence ? silentFailoverTime : failoverTime) + returnTime
-            return canCandidateTimeOut ? (3, usual + candidateTimeout) : (2, usual)
+            return canCandidateTimeOut
+                ? (3 + lostTerms, usual + candidateTimeout) : (2 + lostTerms, usual)
         case .firstStart: return (2, failoverTime)
         case .restartAll: return (2, 2 * longestTimeout + failoverTime)
         case .transfer: return (2, 150_000 + electionTime)
