@@ -112,6 +112,21 @@ struct ServiceHealthTests {
         #expect(reasons == (failedPeer == 1 ? [.run] : []))
     }
 
+    @Test(
+        "only a restarted single peer with --on-exit exit may have failed, until its run is proven",
+        arguments: [(.exit, 1, true), (.exit, 3, false), (.restart, 1, false)]
+            as [(ExitPolicy, UInt64, Bool)])
+    func forgottenFailures(policy: ExitPolicy, peers: UInt64, mayHaveFailed: Bool) {
+        var rig = Rig(
+            Rig.settings(peers: (1...peers).map(Rig.peer)),
+            command: CommandSettings(name: "./svc", exitPolicy: policy))
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        #expect(rig.state()?.command?.health.mayHaveFailed == mayHaveFailed)
+        rig.leadOn(for: .seconds(6))
+        #expect(rig.state()?.command?.health.mayHaveFailed == false)
+    }
+
     @Test("a new leader reports the failures of other machines until its own run is proven")
     func inheritedFailures() {
         var rig = successor(after: RecentRuns(failedPeers: [NodeID(3), NodeID(2)]))

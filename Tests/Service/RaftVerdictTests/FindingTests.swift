@@ -43,6 +43,16 @@ struct FindingTests {
         #expect(try checkAndReadiness(servingView { $0[0].holdsLease = false }) == [false, false])
     }
 
+    @Test("raftctl check fails while a single peer cannot rule out a crash loop")
+    func forgottenFailures() throws {
+        var health = ServiceHealth()
+        health.mayHaveFailed = true
+        let view = try servingView(of: 1) { $0[0].command?.reportedHealth = health }
+        #expect(view.codes == [.unproven])
+        #expect(checkAndReadiness(view) == [false, false])
+        #expect(view.withModifiedReports { $0.isPaused = true }.codes == [.paused])
+    }
+
     @Test(
         "raftctl check fails if a peer that is eligible to lead has no service configured"
     )

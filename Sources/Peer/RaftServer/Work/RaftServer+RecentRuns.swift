@@ -28,6 +28,9 @@ extension RaftServer {
         var health = health
         health.hasFailedTrial = failedTrials.hasFailedTrial
         if node.isLeader { health.recentlyFailedPeers = node.host.recentRuns?.failedPeers ?? [] }
+        // The only member begins a new term at each start, so only a later term follows a restart.
+        health.mayHaveFailed =
+            node.others.isEmpty && node.durable.term > Term(1) && mayHaveExitedAfterFailure
         return health
     }
 

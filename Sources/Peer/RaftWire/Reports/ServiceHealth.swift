@@ -69,6 +69,11 @@ package struct ServiceHealth: Hashable, Sendable {
     /// Only the leader reports this list.
     package var recentlyFailedPeers: [NodeID] = []
 
+    /// Whether earlier runs may have failed without a trace, and no run is proven since.
+    ///
+    /// Under `--on-exit exit`, a peer forgets its failures, and only other members can remind it.
+    package var mayHaveFailed = false
+
     package init() {}
 
     package var takeover: Takeover {
@@ -115,6 +120,7 @@ extension ServiceHealth: WireObject {
         blocker = try fields.textIfPresent("blocker").map { Blocker(rawValue: $0) ?? .start }
         hasLeftovers = try fields.flagIfPresent("leftovers")
         recentlyFailedPeers = try fields.numbers("failedOn")
+        mayHaveFailed = try fields.flagIfPresent("mayHaveFailed")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -125,5 +131,6 @@ extension ServiceHealth: WireObject {
         fields.writeIfPresent(blocker?.rawValue, "blocker")
         fields.writeIfSet(hasLeftovers, "leftovers")
         fields.write(numbers: recentlyFailedPeers, "failedOn")
+        fields.writeIfSet(mayHaveFailed, "mayHaveFailed")
     }
 }

@@ -110,7 +110,7 @@ extension Finding {
     fileprivate func isTransient(in view: ClusterView) -> Bool {
         switch code {
         case .membersChanging, .unchecked, .pathsUntried, .catchingUp, .noVote, .leaderWarming,
-            .standbysWarming, .stateMachineWarming:
+            .standbysWarming, .stateMachineWarming, .unproven:
             true
         case .serviceNotRunning: view.leaderReport?.command?.state == .starting
         case .notReady:

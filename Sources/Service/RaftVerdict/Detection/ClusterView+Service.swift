@@ -7,7 +7,14 @@ package import RaftWire
 // over.
 extension ClusterView {
     /// The findings about whether the service runs on the leader.
-    var runningServiceFindings: [Finding] { leaderServiceFindings + missingCommandFindings }
+    var runningServiceFindings: [Finding] {
+        let unproven = makeFindings(.unproven) { peer in
+            guard let command = peer.command, command.health.mayHaveFailed else { return false }
+            // A pause suspends the health check, so it can keep a working run from being proven.
+            return command.state == .running && command.problem == nil && !peer.isPaused
+        }
+        return leaderServiceFindings + unproven + missingCommandFindings
+    }
 
     /// The findings about whether another peer could take over the service.
     var takeoverFindings: [Finding] {

@@ -13,7 +13,7 @@ extension Finding.Code: CaseIterable {
         .diskHung, .diskFull, .filesRewritten, .storeStalled, .storeFull, .narrowPath,
         .slowRoundTrip, .noLease, .commandMissing, .addressesDiffer, .cleanupFailed, .noSuccessor,
         .standbysFail, .standbysWarming, .replyShortened, .ungatedUnit, .stateMachineBlocked,
-        .snapshotFails,
+        .snapshotFails, .unproven,
         // Warnings
         .paused, .stateMachineWarming, .gateOutdated, .gateExposesRoot, .unstoppableWork, .tooFar,
         .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .removed, .membersChanging,

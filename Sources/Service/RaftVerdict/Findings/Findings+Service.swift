@@ -64,6 +64,13 @@ extension Finding.Code {
         Sentence("the service has not passed its health check yet", remedy: "wait")
     }
 
+    /// The service runs on the only member, which cannot know whether it is in a crash loop.
+    package static let unproven = Finding.Code("unproven", .fault) {
+        Sentence(
+            "the service is not proven yet on \($0.names), and may have failed before raftd restarted",
+            remedy: "if that lasts, \($0.seeLog)")
+    }
+
     /// The service cannot be stopped on a former leader, so it may be running twice.
     package static let stillStopping = Finding.Code(
         "stillStopping", .outage, label: .failure("stopping")
