@@ -41,8 +41,9 @@ extension Settings {
 
     /// Whether a leader renews its lease in time while the peers remove an old key.
     ///
-    /// A peer that removes a key starts its sessions anew, which delays the renewal by one round
-    /// trip. The delays add up if both ends of a link do that in quick succession.
+    /// A peer that removes a key restarts its sessions, which delays the renewal by one round
+    /// trip. The delays add up if both ends of a link do that in quick succession. With the default
+    /// timing and no service, survival is thus certain at a round trip of 50 ms, but not 60 ms.
     private var leaseSurvivesKeyRemoval: Bool {
         var timing = timing
         if command != nil { timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd }
