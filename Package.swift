@@ -44,8 +44,11 @@ func program(_ folder: String, _ imports: Target.Dependency...) -> Target {
 func tests(of folder: String, _ imports: Target.Dependency...) -> Target {
     .testTarget(
         name: "\(name(in: folder))Tests", dependencies: imports,
-        path: folder == "Raft" ? "Tests/Raft" : "Tests/\(folder)Tests", swiftSettings: strict)
+        path: "Tests/\(folder)Tests", swiftSettings: strict)
 }
+
+/// The tests of `Raft`, which are several targets so that several cores can compile them.
+let algorithmTests = ["RaftElectionTests", "RaftLeadershipTests", "RaftLogTests"]
 
 // List each target after all of its dependencies. The code for `RAFT_ONLY` below relies on this
 // order to find the needed targets in one backward pass.
@@ -161,7 +164,12 @@ let package = Package(
             name: "ExampleViews",
             dependencies: ["Raft", "RaftClient", "RaftConfiguration", "RaftVerdict", "RaftWire"],
             path: "Tests/Service/ExampleViews", swiftSettings: strict),
-        tests(of: "Raft", "Raft"),
+        .testTarget(
+            name: "RaftTestKit", dependencies: ["Raft"], path: "Tests/Raft/RaftTestKit",
+            swiftSettings: strict),
+        tests(of: "Raft/RaftElection", "Raft", "RaftTestKit"),
+        tests(of: "Raft/RaftLeadership", "Raft", "RaftTestKit"),
+        tests(of: "Raft/RaftLog", "Raft", "RaftTestKit"),
         tests(of: "Support/RaftJSON", "RaftJSON"),
         tests(of: "Support/RaftCommandLine", "RaftCommandLine"),
         tests(of: "Support/RaftHTTP", "Raft", "RaftHTTP"),
@@ -268,6 +276,7 @@ if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
     let wanted = names.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     wanted.forEach(requireTarget)
     var needed = Set(wanted.flatMap { [$0, "\($0)Tests"] })
+    if wanted.contains("Raft") { needed.formUnion(algorithmTests) }
     for target in package.targets.reversed() where needed.contains(target.name) {
         needed.formUnion(target.imports)
     }
@@ -276,7 +285,8 @@ if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
 } else if !isSet("RAFT_LONG_TESTS") {
     // Compiling the tests takes longer than running them, so a plain `swift test` builds only the
     // core selection. `RAFT_LONG_TESTS=1 swift test` builds and runs everything.
-    package.targets.removeAll { $0.isTest && !["RaftTests", "EndToEndTests"].contains($0.name) }
+    let selection = algorithmTests + ["RaftTestKit", "EndToEndTests"]
+    package.targets.removeAll { $0.isTest && !selection.contains($0.name) }
     for target in package.targets where target.name == "EndToEndTests" {
         target.exclude = ["Extended"]
     }

@@ -171,7 +171,7 @@ readme_command() {
 }
 
 # The long tests of these modules read no clock, and would keep the others from their threads for minutes.
-computing='^(Raft|RaftSimulation|RaftExploration|Members)Tests\.'
+computing='^(RaftElection|RaftLeadership|RaftLog|RaftSimulation|RaftExploration|Members)Tests\.'
 
 # Starts the test program directly. `swift test` locks the build for as long as it runs, so this step and the next
 # would wait for each other.

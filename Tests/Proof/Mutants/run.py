@@ -25,6 +25,9 @@ TOP = os.path.join(HERE, "../../..")
 # The tokens that the compiler sees: strings, words and signs. Comments are left out later.
 TOKEN = re.compile(r'//[^\n]*|"(?:\\.|[^"\\\n])*"|\w+|[^\w\s]')
 
+# The tests of Raft are several targets.
+ALGORITHM_TESTS = "Raft(Election|Leadership|Log)Tests"
+
 FAILURE = re.compile(r'Test "(.*)" recorded an issue')
 
 
@@ -62,11 +65,11 @@ class Bug:
         self.module = module
         self.sentence = sentence
         self.files = files
-        self.tests = [f"{module}Tests", *tests]
+        self.tests = [ALGORITHM_TESTS if module == "Raft" else f"{module}Tests", *tests]
 
     @property
     def modules(self):
-        return {self.module, *(re.sub(r"Tests.*", "", name) for name in self.tests)}
+        return {self.module, *(re.sub(r"Tests.*", "", name) for name in self.tests[1:])}
 
 
 def sources(module):

@@ -90,9 +90,25 @@ def test_targets(**variables):
     return sorted(target["name"] for target in targets if target["type"] == "test")
 
 
+def algorithm_tests():
+    return sorted(folder.name for folder in (TOP / "Tests/Raft").iterdir())
+
+
 def zero_turns_the_long_tests_off():
     found = test_targets(RAFT_LONG_TESTS="0")
-    check(found == ["EndToEndTests", "RaftTests"], found)
+    check(found == ["EndToEndTests", *algorithm_tests()], found)
+
+
+def raft_only_takes_all_tests_of_the_algorithm():
+    found = test_targets(RAFT_ONLY="Raft")
+    check(found == algorithm_tests(), found)
+
+
+def a_plain_swift_test_needs_no_symbolic_link():
+    """Git for Windows writes a link as a text file."""
+    targets = json.loads(manifest(RAFT_LONG_TESTS="0").stdout)["targets"]
+    links = [path for target in targets for path in (TOP / target["path"]).rglob("*") if path.is_symlink()]
+    check(not links, links)
 
 
 def raft_only_takes_modules_and_tests_without_a_module():
@@ -110,6 +126,7 @@ def main():
                  an_unknown_name_runs_nothing, a_plain_run_has_everything_but_the_weekly_steps,
                  a_failure_or_a_skipped_test_stops_the_run_and_is_named, steps_can_be_interrupted,
                  zero_turns_the_long_tests_off, raft_only_takes_modules_and_tests_without_a_module,
+                 raft_only_takes_all_tests_of_the_algorithm, a_plain_swift_test_needs_no_symbolic_link,
                  a_misspelt_module_is_refused_with_the_valid_names):
         test()
         print(test.__name__.replace("_", " "))

@@ -1,1 +1,0 @@
-../../System/EndToEndTests/Conditions.swift

@@ -1,0 +1,67 @@
+import Testing
+
+@testable import Raft
+@testable import RaftTestKit
+
+private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
+
+@Suite("The transitions of the election timer, without a node")
+struct ElectionTimerTransitionTests {
+    private var timer = ElectionTimer(deadline: at(500))
+
+    @Test("a slot can only make the timer expire earlier than its deadline")
+    mutating func slot() {
+        timer.scheduleSlot(at: at(20))
+        #expect(timer.expiry == at(20))
+        timer.scheduleSlot(at: at(900))
+        #expect(timer.expiry == at(500))
+        timer.cancelSlot()
+        #expect(timer == ElectionTimer(deadline: at(500)))
+    }
+
+    @Test("a slot that is only an upper limit keeps an earlier one")
+    mutating func earliestSlot() {
+        let expiries = [30, 40, 20].map { milliseconds in
+            timer.scheduleSlot(noLaterThan: at(milliseconds))
+            return timer.expiry
+        }
+        #expect(expiries == [at(30), at(30), at(20)])
+    }
+
+    @Test(
+        "a peer that yields tries again when the wait is over, or in its later slot",
+        arguments: [(nil, 40, 40), (10, 40, 40), (60, 40, 60), (nil, 520, 520)]
+            as [(Int?, Int, Int)])
+    mutating func yielding(slot: Int?, until end: Int, expiry: Int) {
+        if let slot { timer.scheduleSlot(at: at(slot)) }
+        timer.yield(until: at(end))
+        #expect(timer.expiry == at(expiry))
+    }
+
+    @Test("a new slot waits for the other candidate, until the peer stops yielding")
+    mutating func slotWhileYielding() {
+        timer.yield(until: at(40))
+        timer.scheduleSlot(at: at(10))
+        #expect(timer.expiry == at(40))
+        timer.stopYielding()
+        #expect(timer.expiry == at(10))
+    }
+
+    @Test("a pre-vote uses up the slot, but only a reset lets the peer yield again")
+    mutating func restart() {
+        timer.yield(until: at(40))
+        timer.restartForPreVote(until: at(400))
+        #expect(timer.expiry == at(400) && timer.hasYielded && !timer.hasSlot)
+        timer.scheduleSlot(at: at(50))
+        timer.reset(to: at(700))
+        #expect(timer == ElectionTimer(deadline: at(700)))
+    }
+
+    @Test("extending the timeout never shortens it")
+    mutating func extending() {
+        timer.extend(until: at(400))
+        #expect(timer.expiry == at(500))
+        timer.extend(until: at(600))
+        #expect(timer.expiry == at(600))
+    }
+}
