@@ -29,12 +29,15 @@ set -euo pipefail +o posix
 shopt -s nullglob
 user_locale=${LC_ALL:-}
 export LC_ALL=C
+# The script reads the errors of raftctl, so the trace of `bash -x` needs a descriptor of its own.
+if [[ $- == *x* && -z ${BASH_XTRACEFD:-} ]]; then exec 7>&2 && BASH_XTRACEFD=7; fi
 
 checkout=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
 run_dir=$checkout/.run
 # The command that runs this script, as the user can paste it from a message.
 printf -v script '%q' "$0"
 if [[ $0 != */* && -f $0 ]]; then script=./$script; fi
+if [[ -f $0 && ! -x $0 ]]; then script="bash $script"; fi
 # The process that serves the web page for `demo --page`.
 page_pid=''
 # The directory that contains raftd and raftctl.
@@ -139,6 +142,13 @@ retry_for() {
 
 # The programs ----------------------------------------------------------------------------------
 
+# Exits unless all of the given programs are installed.
+require_programs() {
+    local program missing=()
+    for program in "$@"; do command -v "$program" >/dev/null || missing+=("$program"); done
+    ((${#missing[@]} == 0)) || fail 69 "install these missing programs first: ${missing[*]}"
+}
+
 # Succeeds if the directory `$1` has the programs, and no source file is newer than the file `$2`.
 # Without `$2`, the sources are compared with each program. The documentation in Sources is
 # ignored, because it is not part of the programs.
@@ -153,16 +163,32 @@ is_built() {
     done
 }
 
+# Copies its input without a remark that the compiler makes for every module. A filter that reads
+# lines would hide the progress, whose line ends only when it is erased.
+hide_remarks() {
+    local character held='' remark='remark: Incremental'
+    while IFS= read -rN 1 character; do
+        held+=$character
+        if [[ $held == "$remark" ]]; then read -r && held=''; fi
+        if [[ $remark != "$held"* ]]; then printf %s "$held" && held=''; fi
+    done
+}
+
 # Builds the targets `$1`, and shows the progress and the errors.
 #
-# SwiftPM gives the compiler another flag if standard output is a terminal. So the build must keep
-# the terminal, or the user's next `swift test` would compile every module again.
+# SwiftPM gives the compiler another flag if standard output is a terminal. So script(1) lends it
+# one, or the user's next `swift test` would compile every module again.
 compile() {
-    if [[ -t 1 ]]; then
-        print_line "${dim}The remarks about incremental compilation are harmless.$reset"
-        RAFT_ONLY=$1 swift build --package-path "$checkout"
+    local -x RAFT_ONLY=$1
+    local build=(swift build --package-path "$checkout")
+    if [[ ! -t 1 ]]; then
+        "${build[@]}" | hide_remarks >&2
+    elif SHELL=$BASH script -qec true /dev/null </dev/null &>/dev/null; then
+        # script turns Ctrl-C into SIGTERM, but SwiftPM ends its compilers only after SIGINT.
+        SHELL=$BASH COLUMNS=${COLUMNS:-80} script -qefc "trap 'kill -INT \$!; wait' TERM; ${build[*]@Q} & wait \$!" \
+            /dev/null </dev/null 2>/dev/null | hide_remarks
     else
-        RAFT_ONLY=$1 swift build --package-path "$checkout" | sed -u '/^remark: /d' >&2
+        "${build[@]}"
     fi
 }
 
@@ -338,7 +364,7 @@ start_peers() {
                 --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" \
                 --log-copy "$run_dir/all.log" ${key_file:+--key-file "$key_file"} \
                 ${service[0]+--} "${service[@]}"
-        ) >>"$run_dir/$id.log" 2>&1 </dev/null 9>&- &
+        ) >>"$run_dir/$id.log" 2>&1 </dev/null 7>&- 9>&- &
         child[$id]=$!
         disown $!
         printf '%s\n' $! >"$run_dir/$id.pid"
@@ -914,9 +940,11 @@ operand=${operands[0]:-}
 if is_one_of "$command" install uninstall package; then
     # The installer checks its own options.
     allow_options "${options[@]}"
-    RAFT_COMMAND=$script exec "$checkout/.packaging/install.sh" "$command" "${operands[@]}" "${options[@]}"
+    require_programs awk find grep sed
+    RAFT_COMMAND=$script exec "$BASH" "$checkout/.packaging/install.sh" "$command" "${operands[@]}" "${options[@]}"
 fi
 if is_one_of -h "${options[@]}" || is_one_of --help "${options[@]}"; then command=help; fi
+[[ $command == help ]] || require_programs awk find flock grep sed setsid
 case $command in
 start)
     expect_optional_size

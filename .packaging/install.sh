@@ -72,7 +72,7 @@ build() {
     owner=$(stat -c %U -- "$top")
     if ((EUID == 0)) && [[ $owner != root ]] && id -- "$owner" >/dev/null 2>&1; then
         if [[ -d $top/.build ]]; then chown -R -h --from=root "$owner" "$top/.build"; fi
-        runuser --login "$owner" --command "$(printf '%q build' "$here/install.sh")" || exit
+        runuser --login "$owner" --command "$(printf 'bash %q build' "$here/install.sh")" || exit
         return
     fi
     command -v swift >/dev/null ||

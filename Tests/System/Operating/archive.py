@@ -71,6 +71,14 @@ def the_package_is_an_archive_without_dpkg(checkout):
     checkout.run(checkout.prefix / "bin/raftd")
 
 
+def a_checkout_without_run_bits_makes_a_package(checkout):
+    for script in checkout.directory.rglob("*.sh"):
+        script.chmod(0o644)
+    checkout.run("bash", "run-cluster.sh", "package")
+    checkout.run("tar", "-xzf", f"{ARCHIVE}.tar.gz")
+    checkout.install(f"{ARCHIVE}/install.sh")
+
+
 def a_debian_package_is_refused_before_the_build_without_dpkg(checkout):
     done = checkout.run("./run-cluster.sh", "package", "raft.deb", status=69)
     check(not (checkout.directory / "compiled").exists(), "the compiler has run")
@@ -104,7 +112,7 @@ def the_installer_does_not_mention_sudo_otherwise(checkout):
 def main():
     for test in (the_package_is_an_archive_without_dpkg, a_debian_package_is_refused_before_the_build_without_dpkg,
                  the_package_is_a_debian_package_with_dpkg, the_installer_warns_if_sudo_does_not_find_the_programs,
-                 the_installer_does_not_mention_sudo_otherwise):
+                 the_installer_does_not_mention_sudo_otherwise, a_checkout_without_run_bits_makes_a_package):
         with tempfile.TemporaryDirectory() as directory:
             test(Checkout(directory))
         print(test.__name__.replace("_", " "))

@@ -135,6 +135,24 @@ def the_build_keeps_the_terminal_so_that_swift_test_can_reuse_it(clone):
     check("[1/2] Compiling for a terminal" in output, output)
 
 
+def a_terminal_shows_progress_at_once_but_no_remark_and_ctrl_c_ends_the_build(clone):
+    (clone.directory / ".run/built").unlink()
+    (clone.directory / "swift").write_text(f"""#!{sys.executable}
+import os, signal, sys, time
+signal.signal(signal.SIGINT, lambda *_: sys.exit(os.mkdir("interrupted")))
+os.write(1, b"[1/2] Compiling\\rremark: Incremental compilation\\nwarning: unused\\n[2/2] Linking")
+time.sleep(60)
+""")
+    screen = clone.directory / "screen"
+    command = "chmod +x swift; PATH=$PWD:$PATH script -qec ./run-cluster.sh /dev/null >screen"
+    with subprocess.Popen(["bash", "-c", command], cwd=clone.directory, stdin=subprocess.PIPE) as terminal:
+        wait(lambda: screen.exists() and screen.read_text().endswith("Linking"), "the unfinished line appears", 30)
+        terminal.communicate(b"\x03", timeout=30)
+    output = screen.read_text()
+    check(terminal.returncode == 130 and "warning: unused" in output and "remark" not in output, output)
+    wait((clone.directory / "interrupted").exists, "the build gets SIGINT")
+
+
 def the_demo_shows_the_service_move(clone):
     output = clone.paste("./run-cluster.sh demo -- sleep 1d")
     moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
@@ -148,6 +166,7 @@ def main():
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, a_piped_build_shows_progress_and_errors_only_on_standard_error,
                  the_build_keeps_the_terminal_so_that_swift_test_can_reuse_it,
+                 a_terminal_shows_progress_at_once_but_no_remark_and_ctrl_c_ends_the_build,
                  a_second_start_shows_a_leader_with_its_lease, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])

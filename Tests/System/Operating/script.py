@@ -200,7 +200,9 @@ def errors_point_to_the_script_while_no_peer_runs(checkout):
 
 def the_next_commands_can_be_pasted_however_the_script_was_called(checkout):
     # The checkout's path has a space.
-    for start, directory in ((checkout.directory / "run-cluster.sh", ".."), ("run-cluster.sh", ".")):
+    script = checkout.directory / "run-cluster.sh"
+    for start, directory, mode in ((script.name, ".", 0o644), (script, "..", 0o755), (script.name, ".", 0o755)):
+        script.chmod(mode)
         commands = checkout.run("bash", start, directory=directory).split("Next:\n")[1]
         # The playground would run until it is interrupted.
         output = checkout.run("bash", "-ec", commands.replace(" play ", " play --help "), directory=directory)
@@ -358,6 +360,22 @@ def another_shell_hands_over_to_bash_or_asks_for_it(checkout):
         check(f"needs bash 4.4 or later, but found {version}" in refusal, refusal)
 
 
+def a_missing_program_is_named_before_anything_happens(checkout):
+    path = checkout.directory / "path"
+    path.mkdir()
+    for program in Path("/usr/bin").iterdir():
+        if program.name not in ("awk", "find"):
+            (path / program.name).symlink_to(program)
+    for command in ("start", "stop", "package"):
+        refusal = checkout.script(command, status=69, PATH=str(path))
+        check(refusal.endswith(" awk find\n") and not (checkout.directory / ".run").exists(), refusal)
+
+
+def the_script_can_be_traced(checkout):
+    check("+ start_peers 1 2 3 4 5" in checkout.run("bash", "-x", "run-cluster.sh", 5), "the trace is printed")
+    checkout.await_healthy(5)
+
+
 def causes_of(line):
     """The texts of the lines that must be above a line of the log, each with the number of such lines."""
     if found := re.search(r"votes for peer (\d+) in term (\d+)", line):
@@ -471,6 +489,8 @@ def main():
                  stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file,
                  another_user_changes_nothing_and_is_told_why,
                  another_shell_hands_over_to_bash_or_asks_for_it,
+                 a_missing_program_is_named_before_anything_happens,
+                 the_script_can_be_traced,
                  logs_shows_each_cause_above_its_effect,
                  logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond,
                  the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
