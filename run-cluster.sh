@@ -215,6 +215,7 @@ build() {
     fi
     # Create the timestamp file before the build, so that an edit during the build counts as newer.
     touch "$run_dir/building.$$"
+    trap 'rm -f "$run_dir/building.$$"; echo >&2; exit 130' INT
     targets=$(IFS=, && print_line "${programs[*]}")
     if ! compile "$targets"; then
         rm "$run_dir/building.$$"
