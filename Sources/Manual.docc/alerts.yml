@@ -89,6 +89,15 @@ groups:
         labels: { severity: page }
         annotations:
           summary: The service does not work, and its state on peer {{ $labels.peer }} is {{ $labels.state }}.
+      # If only the address moves, nothing restarts a server that has died on a spare.
+      - alert: RaftCheckFails
+        expr: >
+          min by (cluster, exported_cluster, peer) (raft_check_passing) == 0
+            unless max by (cluster, exported_cluster, peer) (raft_drained) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The health check has failed on peer {{ $labels.peer }} for 5 min; raftctl check has the error.
       - alert: RaftCommandKeepsFailing
         expr: max by (cluster, exported_cluster, peer) (increase(raft_command_exits_total[5m])) > 4
         labels: { severity: page }

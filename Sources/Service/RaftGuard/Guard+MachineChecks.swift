@@ -23,7 +23,22 @@ extension Guard {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
         machineChecks =
             isOn ? plan.check.map { HealthCheckSchedule(ofMachine: $0, from: now) } : nil
-        if units.isPaused { restartHealthChecks(at: now) }
+        if units.isPaused { setMachineChecksPaused(true, at: now, &actions) }
+    }
+
+    mutating func setMachineChecksPaused(
+        _ isPaused: Bool, at now: Instant, _ actions: inout [GuardAction]
+    ) {
+        // A check that hangs since the pause would delay those that count.
+        if !isPaused, machineChecks?.isOnlyObserving == true {
+            discardMachineCheck(at: now, &actions)
+        }
+        machineChecks?.setMachineChecksPaused(isPaused, at: now)
+    }
+
+    private mutating func discardMachineCheck(at now: Instant, _ actions: inout [GuardAction]) {
+        if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
+        machineChecks?.discardRunningCheck(at: now)
     }
 
     mutating func handleMachineCheckEnd(
@@ -34,11 +49,7 @@ extension Guard {
     }
 
     mutating func advanceMachineChecks(at now: Instant, _ actions: inout [GuardAction]) {
-        guard mayCheckMachine else {
-            if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
-            machineChecks?.discardRunningCheck(at: now)
-            return
-        }
+        guard mayCheckMachine else { return discardMachineCheck(at: now, &actions) }
         switch machineChecks?.advance(at: now) {
         case .start: actions.append(.spawn(.check, run?.term ?? .zero))
         case .kill(let result):

@@ -85,11 +85,10 @@ extension Guard {
 
     /// Restarts the health checks with a new grace period.
     ///
-    /// The checks stay disabled while the peer is paused, or while any unit of the service is not
-    /// active.
+    /// The service's own checks stay disabled while the peer is paused, or while any of its units is
+    /// not active.
     mutating func restartHealthChecks(at now: Instant) {
         let isPaused = units.isPaused
-        machineChecks?.restart(isDisabled: isPaused, at: now)
         guard case .running(let run, var schedule?) = phase else { return }
         let isWaitingForUnits = plan.service == .units && !units.areActive
         schedule.restart(isDisabled: isPaused || isWaitingForUnits, at: now)

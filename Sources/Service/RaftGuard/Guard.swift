@@ -280,6 +280,7 @@ package struct Guard: Hashable, Sendable {
         case .keepFullGracePeriod(let isOn): setKeepsFullGracePeriod(isOn)
         case .pause(let isPaused):
             units.setPaused(isPaused)
+            setMachineChecksPaused(isPaused, at: now, &actions)
             restartHealthChecks(at: now)
         case .lastWill(let lastWill): self.lastWill = lastWill
         case .quit:

@@ -68,7 +68,7 @@ package enum GuardOrder: Hashable, Sendable {
 
     /// Begin or end a pause (`raftctl pause`).
     ///
-    /// During a pause, the guard runs no health checks, starts no units, and does not treat a
+    /// During a pause, the guard counts no failed checks, starts no units, and does not treat a
     /// stopped unit as a failure.
     case pause(Bool)
 

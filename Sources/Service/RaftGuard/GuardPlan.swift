@@ -207,6 +207,11 @@ package struct HealthCheckPlan: Hashable, Sendable {
     /// The first pass normally ends this period early.
     package let startupGrace: Duration
 
+    /// Whether the check runs as root, and so might restart the server that it tests.
+    ///
+    /// A pause turns such a check off even under `--check-on all`.
+    package var runsAsRoot = false
+
     package init(
         interval: Duration = .seconds(1), timeout: Duration = .seconds(1), failures: UInt32 = 3,
         startupGrace: Duration = .seconds(10)

@@ -38,6 +38,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Whether checks are switched off, because the operator has paused the peer or a unit is not
     /// active.
     private var isDisabled = false
+    /// Whether the checks of the machine go on during a pause, in which no failure counts.
+    private(set) var isOnlyObserving = false
     private var phase: Phase
     /// When the next health check is due, if the checks run at a fixed rate (`--check-on all`).
     ///
@@ -132,6 +134,16 @@ struct HealthCheckSchedule: Hashable, Sendable {
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
 
+    /// Begins or ends a pause for the checks of `--check-on all`.
+    mutating func setMachineChecksPaused(_ isPaused: Bool, at now: Instant) {
+        isOnlyObserving = isPaused && !plan.runsAsRoot
+        guard !isOnlyObserving else { return }
+        restart(isDisabled: isPaused, at: now)
+        nextFixedRateStart = now + plan.interval
+        // `raftd` needs a new pass before it calls this peer ready.
+        isPassing = false
+    }
+
     /// Makes the current grace period last its full length, even if a check passes.
     mutating func keepFullGracePeriod() { keepsFullGracePeriod = true }
 
@@ -212,6 +224,11 @@ struct HealthCheckSchedule: Hashable, Sendable {
         guard !isDisabled else { return nil }
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
+        // Under `--check-on all`, nothing is starting, so clients feel even these failures.
+        if isOnlyObserving || (isInGrace && nextFixedRateStart != nil) {
+            isPassing = false
+            return .failing(inARow: 0, failure)
+        }
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }
         if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {

@@ -78,9 +78,36 @@ import Testing
         }
     }
 
-    @Test("the machine is not checked during a pause", arguments: [false, true])
+    @Test("failures during a pause and its start period are reported, but not counted")
+    func observedFailures() {
+        var rig = GuardRig(GuardPlan(check: HealthCheckPlan(startupGrace: .seconds(2))))
+        rig.order(.pause(true))
+        rig.order(.checkMachine(true))
+        for (second, count) in zip(UInt64(0)..., [0, 0, 0, 0, 0, 1, 2] as [UInt32]) {
+            rig.advance(to: second * 1_000)
+            #expect(
+                rig.handle(.taskEnded(.check, .status(7)))
+                    == [.report(.checked(.failing(inARow: count, .ended(.status(7)))))])
+            if second == 3 { rig.order(.pause(false)) }
+        }
+    }
+
+    @Test("a check that hangs since the pause does not delay the first one afterwards")
+    func hangingAtResume() {
+        var rig = holder()
+        rig.order(.pause(true))
+        rig.advance(to: 500)
+        #expect(rig.order(.pause(false)) == [.kill(.check)])
+        #expect(rig.handle(.taskEnded(.check, .signal(9))) == [])
+        rig.advance(to: 1_600)
+        #expect(rig.timeline.filter { $0.action == .spawn(.check, Term(7)) }.map(\.at) == [1_500])
+    }
+
+    @Test("a check that runs as root is off during a pause", arguments: [false, true])
     func pause(isPausedFirst: Bool) {
-        var rig = GuardRig(GuardPlan(check: HealthCheckPlan()))
+        var check = HealthCheckPlan()
+        check.runsAsRoot = true
+        var rig = GuardRig(GuardPlan(check: check))
         rig.order(.pause(isPausedFirst))
         rig.order(.checkMachine(true))
         if !isPausedFirst {

@@ -67,13 +67,13 @@ struct GuardReportTests {
     func output() {
         var rig = Rig.running()
         let output =
-            "curl: (22) The requested URL returned error: " + String(repeating: "5", count: 99)
+            "curl: (22) The requested URL returned error: " + String(repeating: "5", count: 199)
         rig.take(
             .guardReport(.checked(.failing(inARow: 3, .ended(.status(22)), output: output))))
         #expect(
             rig.messages(of: "commandUnhealthy")
                 == ["the check of ./svc exited with status 22, 3 times in a row: \(output)"])
-        let reason = "exited with status 22: \(output.prefix(80))"
+        let reason = "exited with status 22: \(output.prefix(157))..."
         #expect(rig.state()?.command?.reason == reason)
         rig.take(.guardReport(.checked(.passing)))
         #expect(rig.state()?.command?.reason == nil)
@@ -129,7 +129,7 @@ struct GuardReportTests {
         rig.take(.guardGone)
         #expect(
             rig.messages(of: "guardLost") == [
-                "the guard has ended; no command was running. \(lostGuardAdvice)"
+                "the guard has ended; it had nothing to stop. \(lostGuardAdvice)"
             ])
     }
 
@@ -248,7 +248,7 @@ struct GuardReportTests {
         rig.take(.guardFailed("clone: Resource temporarily unavailable"))
         #expect(
             rig.messages(of: "guardFailed") == [
-                "cannot start another guard of the command: clone: Resource temporarily "
+                "cannot start another guard: clone: Resource temporarily "
                     + "unavailable; retrying every second"
             ])
     }

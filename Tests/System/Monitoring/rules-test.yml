@@ -180,6 +180,17 @@ tests:
     alert_rule_test:
       - { eval_time: 9m, alertname: RaftCommandKeepsFailing, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1"}, exp_annotations: {summary: The command of peer 1 has failed more than four times in 5 min.} } ] }
       - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The cleanup of peer 2 fails, so its machine may still act as the leader."} } ] }
+  - name: a failing check alerts after five minutes, unless the machine is drained
+    interval: 1m
+    input_series:
+      - { series: 'raft_check_passing{cluster="a",peer="1"}', values: 1x10 }
+      - { series: 'raft_check_passing{cluster="a",peer="2"}', values: 0x10 }
+      - { series: 'raft_check_passing{cluster="a",peer="3"}', values: 0x10 }
+      - { series: 'raft_drained{cluster="a",peer="2"}', values: 0x10 }
+      - { series: 'raft_drained{cluster="a",peer="3"}', values: 1x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftCheckFails, exp_alerts: [] }
+      - { eval_time: 6m, alertname: RaftCheckFails, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2"}, exp_annotations: {summary: "The health check has failed on peer 2 for 5 min; raftctl check has the error."} } ] }
   - name: a rehearsal on five machines is no flapping, but endless hand-overs are
     interval: 1m
     input_series:

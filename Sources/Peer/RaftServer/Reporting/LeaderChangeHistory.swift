@@ -161,6 +161,12 @@ struct LeaderChangeHistory: Hashable, Sendable {
         changes[last].change.cause = cause.rawValue
     }
 
+    /// Records why this leader is about to hand over, which replaces the reason of any earlier attempt.
+    mutating func recordHandOver(_ reason: LeaderChange.HandOverReason?) {
+        guard let last = changes.indices.last else { return }
+        changes[last].change.handOverReason = reason
+    }
+
     /// Records that the leader's work has started in the given term, which also ends any current
     /// outage.
     mutating func recordWorkStart(of id: NodeID, in term: Term, at now: Instant) {
@@ -218,6 +224,17 @@ struct LeaderChangeHistory: Hashable, Sendable {
             change.age = age(of: entry.time)
             change.commandAge = entry.workStartTime.map(age)
             return change
+        }
+    }
+}
+
+extension LeaderChange.HandOverReason {
+    init?(_ succession: Succession, at node: RaftNode) {
+        switch succession.reason {
+        case .drained: self = .drained
+        case .deaf: self = .network
+        case .priority where node.isLeaving: return nil
+        case .priority: self = node.host.fitness.reason == .network ? .network : .priority
         }
     }
 }

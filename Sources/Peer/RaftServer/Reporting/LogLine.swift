@@ -208,7 +208,9 @@ extension LogLine {
     }
 
     static var paused: LogLine {
-        LogLine(.info, "paused", [], "is paused: it leaves the service alone until raftctl resume")
+        LogLine(
+            .info, "paused", [],
+            "is paused: a failure of the service causes no hand-over until raftctl resume")
     }
 
     static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }
@@ -220,7 +222,7 @@ extension LogLine {
             case .deaf: "no peer answers this one any longer"
             case .priority where node.isLeaving: "this peer leaves the cluster"
             case .priority where node.host.fitness.reason == .network:
-                "this machine cannot run the service"
+                "this machine cannot use the floating address"
             case .priority: "that peer has a higher priority"
             }
         return LogLine(

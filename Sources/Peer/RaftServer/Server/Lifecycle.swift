@@ -126,6 +126,7 @@ extension RaftServer {
         }
         step.log(.handingOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
+        leaderHistory.recordHandOver(.init(succession, at: node))
     }
 
     /// Keeps this leader from handing over to a peer with a higher priority for the next 10 s.

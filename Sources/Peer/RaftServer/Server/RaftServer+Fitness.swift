@@ -62,6 +62,7 @@ extension RaftServer {
         nextFitnessHandOver = step.now + Successors.minFitnessHandOverInterval
         step.log(line)
         lifecycle = .transferring(to: successor)
+        leaderHistory.recordHandOver(nil)
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
@@ -77,14 +78,17 @@ extension RaftServer {
         case .stuck: return afterFailure(.failedRun, "the last run does not end")
         case .start where work.state == .ended && fitness.failure?.term == node.durable.term:
             let turn = RunHistory.backoffRange.upperBound
-            return afterFailure(.failedStart(turn: turn), "the service cannot start")
+            let failure =
+                settings.isAddressOnly ? "the address cannot be added" : "the service cannot start"
+            return afterFailure(.failedStart(turn: turn), failure)
         case .noService:
             return successor(for: .noService(peersWithService: peersWithCommand))
                 .map { ($0, .handingOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
             // Testing the readiness here saves a healthy leader from ranking its followers.
             guard work.state == .ended, fitness.readiness == .warming else { return nil }
-            let awaited = isStateMachineDetached ? "state machine" : "standby"
+            let service = settings.isAddressOnly ? "server" : "standby"
+            let awaited = isStateMachineDetached ? "state machine" : service
             return successor(for: .warmingUp(acceptsCold: isStateMachineDetached))
                 .map { ($0, .handingOverBecauseNotReady(to: $0, waitingFor: awaited)) }
         }

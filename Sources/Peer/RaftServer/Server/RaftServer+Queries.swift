@@ -78,8 +78,10 @@ extension RaftServer {
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
         case .leaderChanges(let number):
+            var changes = leaderHistory.changes(after: number, at: step.now)
+            for index in changes.indices { changes[index].isAddressOnly = settings.isAddressOnly }
             bytes = try? codec.encodeLeaderChangePage(
-                leaderHistory.changes(after: number, at: step.now), from: node.id,
+                changes, from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
@@ -201,6 +203,7 @@ extension RaftServer {
                 return ControlRefusal(blocker, target: target)
             }
             lifecycle = .transferring(to: target)
+            leaderHistory.recordHandOver(.requested)
         case .underWay: break
         case let refusal?: return ControlRefusal(refusal)
         }

@@ -80,6 +80,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// The value is `nil` in a program that embeds the peer and runs its own work.
     package var hasCommand: Bool?
 
+    /// Whether the leader's work is only to hold floating addresses, which affects only wording.
+    package var isAddressOnly = false
+
     /// Whether the peer's terms are used as fencing tokens.
     ///
     /// If so, the peer warns when a new cluster starts again at term 1.

@@ -32,6 +32,15 @@ extension CommandReport {
         }
     }
 
+    /// Whether only the address moves, and the ``problem`` is that the user's server fails its check.
+    package var isServerFailing: Bool {
+        guard isAddressOnly, !isUnfit, !isProblemLostGuard, problem != .cannotStart,
+            check != .passing
+        else { return false }
+        let wasStoppedByCheck = failedCheck && (problem == .exited || problem == .failsRepeatedly)
+        return check == .failing || problem == .failsCheck || wasStoppedByCheck
+    }
+
     /// Whether the ``problem`` is that the guard process has died, and not the service itself.
     package var isProblemLostGuard: Bool {
         switch problem {

@@ -47,7 +47,22 @@ package struct CommandReport: Hashable, Sendable {
         case restartPolicy = "restart"
     }
 
+    /// What the health check says about the user's server on one machine.
+    package enum CheckState: String, Hashable, Sendable, CaseIterable {
+        case pending, passing, failing
+        /// A pause has turned the check off.
+        case off
+    }
+
     package var state: State
+
+    /// Whether the peer starts no program, and only holds floating addresses while it leads.
+    ///
+    /// It is false in the reports of releases before 0.9.0.
+    package var isAddressOnly = false
+
+    /// The state of the health check, if only the address moves and this peer runs a check.
+    package var check: CheckState?
 
     /// Whether the service works on this peer, and whether the peer could take it over.
     package var health: ServiceHealth { reportedHealth ?? ServiceHealth(derivedFrom: self) }
@@ -87,7 +102,7 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` if no attempt is planned.
     package var timeUntilRestart: Duration?
 
-    /// The reason why the service cannot be started or stopped, limited to a few dozen bytes.
+    /// The reason why the service cannot be started or stopped, or the error of its check.
     package var reason: String?
 
     /// The parts of ``reason``, if it is about a systemd unit that has ended.
@@ -234,6 +249,8 @@ extension CommandReport: WireObject {
             lastStatus: try fields.numberIfPresent("lastStatus"),
             timeUntilRestart: try fields.millisecondsIfPresent("nextTry"),
             reason: try fields.textIfPresent("reason"))
+        isAddressOnly = try fields.flagIfPresent("onlyIPs")
+        check = try fields.textIfPresent("check").flatMap(CheckState.init)
         failures = try fields.numberIfPresent("failures")
         startDoubt = try fields.textIfPresent("doubt")
         failedCheck = try fields.flagIfPresent("failedCheck")
@@ -271,6 +288,8 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(lastStatus, "lastStatus")
         try fields.writeIfPresent(timeUntilRestart, "nextTry")
         fields.writeIfPresent(reason, "reason")
+        fields.writeIfSet(isAddressOnly, "onlyIPs")
+        fields.writeIfPresent(check?.rawValue, "check")
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(startDoubt, "doubt")
         fields.writeIfSet(failedCheck, "failedCheck")

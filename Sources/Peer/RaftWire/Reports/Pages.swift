@@ -2,6 +2,11 @@ package import Raft
 
 /// One entry in a peer's history of leader changes, as shown by `raftctl history`.
 package struct LeaderChange: Hashable, Sendable {
+    /// Why a leader has handed over although its service had not failed.
+    package enum HandOverReason: String, Sendable {
+        case requested, drained, priority, network
+    }
+
     /// The sequence number of the change, counting from 1 since the peer started.
     package var number: UInt64
 
@@ -38,6 +43,12 @@ package struct LeaderChange: Hashable, Sendable {
     ///
     /// Only that leader knows them, so other peers report none.
     package var downtimes: [ServiceDowntime] = []
+
+    /// Why the new leader later handed over, which only that leader knows.
+    package var handOverReason: HandOverReason?
+
+    /// Whether the reporting peer moves only floating addresses.
+    package var isAddressOnly = false
 
     /// Whether the leader was elected before the reporting peer started.
     ///
@@ -86,6 +97,8 @@ extension LeaderChange: WireObject {
             commandAge: try fields.millisecondsIfPresent("commandAgoMilliseconds"),
             beganEarlier: try fields.flagIfPresent("beganEarlier"))
         hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
+        handOverReason = try fields.textIfPresent("handOver").flatMap(HandOverReason.init)
+        isAddressOnly = try fields.flagIfPresent("onlyIPs")
         if fields.contains("gaps") { downtimes = try fields.list("gaps") }
     }
 
@@ -99,6 +112,8 @@ extension LeaderChange: WireObject {
         try fields.write(age, "agoMilliseconds")
         try fields.writeIfPresent(commandAge, "commandAgoMilliseconds")
         fields.writeIfSet(beganEarlier, "beganEarlier")
+        fields.writeIfPresent(handOverReason?.rawValue, "handOver")
+        fields.writeIfSet(isAddressOnly, "onlyIPs")
         if !downtimes.isEmpty { try fields.write(downtimes, "gaps") }
     }
 }

@@ -67,7 +67,9 @@ package struct GuardOptions: Hashable, Sendable {
     ///
     /// The command lines are left out.
     package var plan: GuardPlan {
-        GuardPlan(
+        var checkPlan = checkPlan
+        checkPlan.runsAsRoot = ProcessID.isRoot
+        return GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, stopGrace: grace,
             plannedGrace: plannedGrace, stopSignal: stopSignal, stopsMainFirst: stopsMainFirst,
             service: serviceKind,

@@ -8,7 +8,7 @@ internal import RaftWire
 extension LeaderCommand {
     /// The state of the health check that runs on every peer under `--check-on all`.
     struct MachineHealthCheck: Hashable {
-        /// The latest result of the check, or `nil` until the first check has finished.
+        /// The latest result that counts for this peer's fitness, or `nil` if there is none yet.
         var result: HealthCheckResult?
         /// The last term in which the check passed.
         var lastPassingTerm = Term.zero
@@ -96,7 +96,7 @@ extension LeaderCommand {
     }
 
     /// How many health checks must fail in a row before the service is moved.
-    private var failureLimit: UInt32 { settings.plan.check?.failures ?? 1 }
+    var failureLimit: UInt32 { settings.plan.check?.failures ?? 1 }
 
     /// Orders the guard process to start or stop the health check of `--check-on all`.
     ///
@@ -112,40 +112,46 @@ extension LeaderCommand {
         let isWanted = !peer.isWitness || peer.node.isLeader
         guard isWanted != (machineHealthCheck != nil) else { return }
         machineHealthCheck = isWanted ? MachineHealthCheck() : nil
+        if !isWanted { serverCondition = .unknown }
         step.actions.guardOrders.append(.checkMachine(isWanted))
     }
 
     /// Records and logs a result of the health check that runs under `--check-on all`.
     mutating func handleMachineHealthResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
     {
+        guard machineHealthCheck != nil, !isCheckOff else { return }
+        let wasFailing = serverCondition.isFailing
+        serverCondition.record(result, at: step.now)
+        // The checked server may be down for days, and its failures must not fill the log.
+        var isLogged = true
+        var counts = !isPaused
+        if case .failing(let count, let failure, _) = result {
+            lastCheckFailure = failure
+            isLogged = count == 0 ? !wasFailing : count <= failureLimit
+            if count == 0 { counts = false }
+        }
+        if isLogged { step.log(.healthCheckFinished(settings, result)) }
+        if counts { countMachineHealthResult(result, at: step.now) }
+    }
+
+    /// Lets a result change this peer's fitness, which can move the address.
+    private mutating func countMachineHealthResult(_ result: HealthCheckResult, at now: Instant) {
         machineHealthCheck?.result = result
         if result == .passing { run?.hasCountedMachineCheck = false }
         if blocker == .check, let run, !run.isStandby, !run.hasCountedMachineCheck {
             self.run?.hasCountedMachineCheck = true
-            history.recordFailedMachineCheck(at: step.now)
+            history.recordFailedMachineCheck(at: now)
         }
-        applyHealthCheckResult(result, at: step.now)
-        // The checked server may be down for days, and its failures must not fill the log.
-        if case .failing(let count, _, _) = result, count > failureLimit { return }
-        step.log(.healthCheckFinished(settings.name, result))
+        applyHealthCheckResult(result, at: now)
     }
 
     /// Whether the health check that is failing now, or that stopped the last run, took too long.
     var hasCheckTimedOut: Bool {
         guard lastCheckFailure == .tookTooLong else { return false }
-        if run?.checkFailure != nil || machineHealthCheck?.result?.failure != nil { return true }
+        if run?.checkFailure != nil || serverCondition.isFailing { return true }
         // The last run does not explain a newer problem.
         if case .cannotStart = phase { return false }
         return lastExit.hasFailedCheck && run?.problem == nil
-    }
-
-    /// Adds the result of the `--check-on all` health check to a report, if the service is not
-    /// running on this peer.
-    func addMachineHealth(to report: inout CommandReport) {
-        guard let machineHealthCheck, run == nil else { return }
-        report.isUnchecked = machineHealthCheck.result == nil
-        report.reason =
-            machineHealthCheck.result?.failure.map { "its check \($0)" } ?? report.reason
     }
 }
 

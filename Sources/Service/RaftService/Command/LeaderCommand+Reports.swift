@@ -11,7 +11,8 @@ extension LeaderCommand {
     mutating func handleGuardReport<Machine>(
         _ report: GuardReport, on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) -> FailureReaction? {
-        if case .started(let term, _) = report, term != .zero {
+        // Under `--check-on all`, an outage ends only when the check passes too.
+        if case .started(let term, _) = report, term != .zero, settings.checkScope == .leader {
             peer.report(.started(in: term, at: step.now))
         }
         undoPromotionIfStandbyEnded(after: report)
@@ -52,9 +53,9 @@ extension LeaderCommand {
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
             step.log(.processCannotBeKilled(settings.name, process, reason))
-        case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
             handleMachineHealthResult(result, &step)
+        case .checked where isPaused: break
         case .checked(let result): handleHealthCheckResult(result, &step)
         case .cleanupFailed(let failure): handleCleanupFailure(failure, &step)
         case .cleanupRetryEnded(let hasSucceeded):
@@ -82,10 +83,11 @@ extension LeaderCommand {
         reportDowntime(after: .lostGuard, to: &peer, at: step.now)
         guardState = .starting
         machineHealthCheck = nil
+        serverCondition.forgetPass()
         isGuardPaused = false
         isFullGracePeriodOrdered = false
         failedCleanup?.endAttempt(at: step.now)
-        step.log(.guardLost(running: run == nil ? nil : settings.name))
+        step.log(.guardLost(running: run == nil ? nil : settings))
         updateAddressStatus(isHeld: false, &step)
         guard settings.plan.hasCleanup, run?.isStandby != true else {
             return finishRunAfterGuardExit(&step)
@@ -169,7 +171,7 @@ extension LeaderCommand {
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasReachedCheckFailureLimit = true
         }
-        step.log(.healthCheckFinished(settings.name, result))
+        step.log(.healthCheckFinished(settings, result))
     }
 
     /// Marks the running service as healthy or failing, according to the result of a health check.

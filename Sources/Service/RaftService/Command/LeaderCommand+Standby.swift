@@ -164,6 +164,10 @@ extension LeaderCommand {
         report.reportedHealth = peer.addingRecentRuns(to: health(on: peer, at: now))
         // For clients, a unit is stuck as soon as its stop has outlasted the lease.
         if report.failing == .stuck { report.reportedHealth?.blocker = .stuck }
+        // Nor can a spare take over while its check fails in the start period after a pause.
+        if run == nil, serverCondition.isFailing, report.health.blocker == nil {
+            report.reportedHealth?.blocker = .check
+        }
         guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isLeaseConfirmed != true else {
             report.standby = .answered

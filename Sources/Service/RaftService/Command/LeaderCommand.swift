@@ -83,6 +83,7 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// It is `nil` unless the guard process has been ordered to run that check.
     var machineHealthCheck: MachineHealthCheck?
+    var serverCondition = ServerCondition.unknown
     /// How the health check last failed, even if it has passed since then.
     var lastCheckFailure: TaskFailure?
     /// Since when a floating address has been present on this machine, or `nil` if none is present.
@@ -328,8 +329,8 @@ extension LeaderCommand {
         step.actions.guardOrders.append(.stop(by: limit))
     }
 
-    /// Tells the guard process when `raftctl pause` begins or ends, and discards the earlier
-    /// results of the health check.
+    /// Tells the guard process when `raftctl pause` begins or ends, after which no decision relies
+    /// on an earlier result of the health check.
     mutating func setPaused(_ isPaused: Bool, _ step: inout ServiceStep) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
@@ -339,6 +340,7 @@ extension LeaderCommand {
             run?.checkFailure = nil
             run?.hasCurrentCheckPass = false
             machineHealthCheck?.result = nil
+            if isCheckOff { serverCondition.forgetPass() }
         }
         guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused
@@ -433,15 +435,17 @@ extension LeaderCommand {
             report.failing = .stuck
         }
         addInspectionFindings(to: &report)
-        addMachineHealth(to: &report)
+        addServerCondition(to: &report, at: now)
         addFloatingAddressStatus(to: &report, at: now)
         return report
     }
 
     func addMetrics(_ report: CommandReport, to text: inout PrometheusText) {
+        // `failing-check` pages after a minute, but planned work gets the five of `RaftOutage`.
+        let state = isPaused && report.state == .failingCheck ? .running : report.state
         text.addStateGauge(
             "raft_command_state", "What the guarded command is doing.", "state",
-            CommandReport.State.allCases, report.state)
+            CommandReport.State.allCases, state)
         text.addCounter(
             "raft_command_exits_total",
             "How often the service ended by itself, not counting a standby before its answer.",

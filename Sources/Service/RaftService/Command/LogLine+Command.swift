@@ -106,10 +106,11 @@ extension LogLine {
         _ settings: CommandSettings, _ end: CommandEnd,
         then reaction: FailureReaction?
     ) -> LogLine {
+        let retry = settings.plan.service == .nothing ? "adding it again" : "restarting"
         let consequence =
             switch reaction {
             case nil: ""
-            case .restart(let backoff): "; restarting in \(backoff.milliseconds) ms"
+            case .restart(let backoff): "; \(retry) in \(backoff.milliseconds) ms"
             case .resign: "; hands over the leadership"
             case .exit: "; stops raftd as well"
             }
@@ -128,23 +129,29 @@ extension LogLine {
     private static func describeConsecutiveFailures(_ count: UInt32) -> String {
         // `raftctl init` and `join` search the journal for the last two phrases.
         switch count {
-        case 0: "which does not count during the start period (--check-grace)"
+        case 0: "which does not count during a pause or the start period (--check-grace)"
         case 1: "once"
         default: "\(count) times in a row"
         }
     }
 
-    static func healthCheckFinished(_ name: String, _ result: HealthCheckResult) -> LogLine {
-        switch result {
+    static func healthCheckFinished(_ settings: CommandSettings, _ result: HealthCheckResult)
+        -> LogLine
+    {
+        let name = settings.name
+        // A check of `localhost` says nothing about the floating address.
+        let check =
+            settings.plan.service == .nothing ? "the check of this machine" : "the check of \(name)"
+        return switch result {
         case .passing:
             LogLine(
-                .info, "commandHealthy", [.text("command", name)], "the check of \(name) passes")
+                .info, "commandHealthy", [.text("command", name)], "\(check) passes")
         case .failing(let count, let failure, let output):
             LogLine(
                 .warning, "commandUnhealthy",
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
-                "the check of \(name) \(describe(failure)), \(describeConsecutiveFailures(count))"
+                "\(check) \(describe(failure)), \(describeConsecutiveFailures(count))"
                     + (output.isEmpty ? "" : ": \(output)")
                     + (failure == .tookTooLong ? "; \(CommandReport.checkTimeoutAdvice)" : ""))
         }
@@ -204,13 +211,14 @@ extension LogLine {
     static func guardStartFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "guardFailed", [.detail(reason)],
-            "cannot start another guard of the command: \(reason); retrying every second")
+            "cannot start another guard: \(reason); retrying every second")
     }
 
-    static func guardLost(running command: String?) -> LogLine {
+    static func guardLost(running service: CommandSettings?) -> LogLine {
+        let consequence = service?.plan.service == .nothing ? "is removed" : "has ended too"
         let event =
-            command.map { "the guard of \($0) has ended, so \($0) has ended too" }
-            ?? "the guard has ended; no command was running"
+            service.map { "the guard of \($0.name) has ended, so \($0.name) \(consequence)" }
+            ?? "the guard has ended; it had nothing to stop"
         return LogLine(
             .error, "guardLost", [],
             "\(event). If nobody has killed raftd-guard, run journalctl -k to see whether the "
@@ -224,7 +232,8 @@ extension HealthCheckResult {
     /// It is `nil` if the check passed.
     var failure: String? {
         guard case .failing(_, let failure, let output) = self else { return nil }
-        return LogLine.describe(failure) + (output.isEmpty ? "" : ": \(output.prefix(80))")
+        return LogLine.describe(failure)
+            + (output.isEmpty ? "" : ": \(output.truncated(toBytes: 160))")
     }
 }
 

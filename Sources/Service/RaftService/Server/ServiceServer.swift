@@ -61,6 +61,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
         settings.hasCommand = command != nil
+        settings.isAddressOnly = command?.plan.service == .nothing
         settings.exitsAfterFailedRun = command?.exitsAfterFailedRun ?? false
         settings.usesFencingTokens = command != nil || hasHook
         peer = RaftServer(
@@ -206,6 +207,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndService(_ step: inout ServiceStep) {
+        command?.reportServerCondition(to: &peer, at: step.now)
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stopService(&step)
         }
@@ -291,6 +293,7 @@ extension ServiceServer {
             command.addMetrics(report, to: &text)
             command.addStandbyMetrics(report, to: &text)
             command.addAddressMetrics(to: &text)
+            command.addServerMetrics(to: &text)
         }
         notifier?.addMetrics(to: &text)
         return text

@@ -103,9 +103,9 @@ struct ReportRuleTests {
         let settings = CommandSettings.checkedEverywhere
         reports.expect(settings, [.orderChecks], "idle, isUnchecked")
         reports.expect(settings, [.orderChecks, .pass], "idle")
-        reports.expect(settings, [.orderChecks, .pass, .pause], "idle, isUnchecked")
+        reports.expect(settings, [.orderChecks, .pass, .pause], "idle")
         reports.expect(
-            settings, [.orderChecks, .fail(1)], "idle, reason its check exited with status 1")
+            settings, [.orderChecks, .fail(1)], "idle, reason exited with status 1")
         reports.expect(settings, [.orderChecks, .pass, .start], running)
         reports.expect(settings, [.orderChecks, .pass, .start, .fail(1)], failing)
     }
