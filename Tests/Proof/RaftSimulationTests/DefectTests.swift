@@ -43,6 +43,22 @@ struct DefectTests {
     }
 
     @Test(
+        "if only the address moves, the verdict and the history show an outage as a client sees it",
+        arguments: SimulatedOperator.ReasonToStay.allCases)
+    func clientView(reason: SimulatedOperator.ReasonToStay) throws {
+        var settings = Settings(peers: 3, seed: 1)
+        let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
+        settings.hasGuards = true
+        settings.command = CommandSettings(name: "address", exitPolicy: .resign, plan: plan)
+        settings.command?.checkScope = .all
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        let host = try #require(run.serviceHost)
+        run.verifyOutageIsReported(on: host, despite: reason)
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
         "the verdict, the failover and the drain keep their promises",
         arguments: [(2, false), (17, false), (67, false), (7, true), (31, true)] as [(UInt64, Bool)]
     )

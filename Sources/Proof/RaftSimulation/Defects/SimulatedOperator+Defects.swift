@@ -18,7 +18,7 @@ extension SimulatedOperator {
         return (runs + .seconds(15)).microseconds
     }
 
-    /// Repairs all machines, gives them new defects, and tests either a drain or a failover.
+    /// Repairs all machines, gives them new defects, and tests an outage, a drain or a failover.
     mutating func verifyServiceDespiteDefects() {
         guard hasNoViolations, let host = repairAllMachines() else { return }
         if peers.count > 2, generator.oneIn(4) {
@@ -27,7 +27,9 @@ extension SimulatedOperator {
             // A machine that has been switched off may have been repaired.
             cluster.serviceHistory.forgetFailure(on: follower)
         }
-        if peers.count > 1, generator.oneIn(2) {
+        if settings.checksMachines, generator.oneIn(3) {
+            verifyOutageIsReported(on: host, despite: generator.pick(ReasonToStay.allCases))
+        } else if peers.count > 1, generator.oneIn(2) {
             verifyDrain(of: host)
         } else if generator.oneIn(5), cluster.guardPlan.service != .nothing {
             verifySharedCauseBlamesNoSpare()
