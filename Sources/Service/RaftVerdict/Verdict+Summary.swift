@@ -101,7 +101,7 @@ extension Verdict: CustomStringConvertible {
                 "the service may not survive the loss of \(view.machines.namesJoinedByAnd([leader.id]))"
         }
         return "the cluster can lose \(pluralized(candidates.count, "more peer")), because only "
-            + "\(view.machines.namesJoinedByAnd(candidates)) could run the service then"
+            + "\(view.machines.namesJoinedByAnd(candidates)) could \(view.setup.keep) then"
     }
 
     /// A phrase that says where the service runs, or that it is down.
@@ -110,6 +110,14 @@ extension Verdict: CustomStringConvertible {
     private var serviceSummary: String? {
         guard let name = view.serviceName else { return nil }
         guard !serviceHosts.isEmpty else { return "\(name) \(serviceDownPhrase)" }
+        if view.setup == .address {
+            let place = "\(view.addressesAre) on \(view.machines.namesJoinedByAnd(serviceHosts))"
+            return switch view.report(of: serviceHosts[0])?.command?.problem {
+            case nil: place
+            case .failsRepeatedly: "\(name) is unstable; \(place)"
+            default: "\(name) is down, although \(place)"
+            }
+        }
         let command = view.leaderReport?.command
         let state =
             if command?.isRetryingAfterFailures == true {
@@ -122,13 +130,14 @@ extension Verdict: CustomStringConvertible {
         return "\(name) \(state) on \(view.machines.namesJoinedByAnd(serviceHosts))"
     }
 
-    /// The peers on which the service is running.
+    /// The peers on which the service is running or, if only the address moves, that hold it.
     ///
     /// This does not require an agreed leader, because the leader may be the only peer that the
     /// client can reach. After the cluster has split, the list may have two peers.
     private var serviceHosts: [NodeID] {
         view.ids { peer in
             guard peer.isLeader, let command = peer.command else { return false }
+            if command.isAddressOnly, command.state == .failingCheck { return true }
             return command.state == .running && command.problem != .obstructed
                 && command.waitingStandby != .warming
         }
@@ -149,8 +158,9 @@ extension Verdict: CustomStringConvertible {
         if case .leaderSilent = view.agreement { return "may be down" }
         if let leader = view.activeLeader, view.report(of: leader) == nil { return "may be down" }
         let silent = unreachable.count { $0.unreachableReason != .refused }
+        let alternative = view.setup == .address ? view.setup.isOn : "runs on"
         return silent < view.quorum
-            ? "is down" : "is down, or runs on a machine that cannot be reached from here"
+            ? "is down" : "is down, or \(alternative) a machine that cannot be reached from here"
     }
 }
 

@@ -94,10 +94,12 @@ struct InvitationTests {
     func undoing(_ other: MembershipRecord.Member.VotingStatus, _ may: Bool, _ mayByForce: Bool) {
         var installed = member(of: 2)
         installed.record?.members[1].status = other
-        #expect((installed.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
-        #expect((installed.reasonToRefuseUndo(nil, isForced: true) == nil) == mayByForce)
+        #expect((installed.reasonToRefuseUndo(nil, isForced: false, hasUnits: true) == nil) == may)
+        #expect(
+            (installed.reasonToRefuseUndo(nil, isForced: true, hasUnits: true) == nil) == mayByForce
+        )
         installed.record?.members[0].status = .removed
-        #expect(installed.reasonToRefuseUndo(nil, isForced: false) == nil)
+        #expect(installed.reasonToRefuseUndo(nil, isForced: false, hasUnits: true) == nil)
     }
 
     @Test("an invitation is rejected if its cluster name would form a path outside /etc/raft")

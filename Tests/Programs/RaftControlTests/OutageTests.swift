@@ -34,6 +34,32 @@ struct OutageTests {
         return ReportedLeaderChanges(peer: NodeID(id), changes: changes)
     }
 
+    private func movingOnlyAddress(_ histories: ReportedLeaderChanges...) -> LeaderTimeline {
+        LeaderTimeline(
+            histories.map { history in
+                var changes = history.changes
+                for index in changes.indices { changes[index].isAddressOnly = true }
+                return ReportedLeaderChanges(peer: history.peer, changes: changes)
+            })
+    }
+
+    @Test("an outage counts once, although the address moves to a machine whose check fails too")
+    func outageAcrossLeaders() {
+        let first = leader(
+            1, from: 0, to: 9_992, [.init(.failed, from: .seconds(5), isFromFailedCheck: true)])
+        var gap = ServiceDowntime(.failed, from: .zero, isFromFailedCheck: true)
+        let why =
+            "the health check failed on db1; then the health check failed on db2; "
+            + "the gap counts from the first failed check"
+        verify(
+            rows(movingOnlyAddress(first, leader(2, from: 10_000, starts: false, [gap]))),
+            are: "10000 2 db2 10.0 s 8 ms 15.0 s \(why); it is still down")
+        gap.until = .milliseconds(10)
+        verify(
+            rows(movingOnlyAddress(first, leader(2, from: 10_000, [gap]))),
+            are: "10000 2 db2 10.0 s 8 ms 5.0 s \(why)")
+    }
+
     private func rows(_ timeline: LeaderTimeline) -> [String] {
         timeline.historyTableLines(
             TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)

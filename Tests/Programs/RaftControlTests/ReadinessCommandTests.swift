@@ -158,7 +158,7 @@ struct ReadinessCommandTests {
                 is: """
                     raftctl: the disk of peer 1 is full: make some room
                     exit 1: not ready after 1.0 s: the service does not run on peer 1 at present: \
-                    if that lasts, see the journal there
+                    if that lasts, see the log of raftd there
                     """)
         }
     }

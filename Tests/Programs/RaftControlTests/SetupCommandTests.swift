@@ -217,7 +217,7 @@ struct SetupCommandTests {
                 try machine.run("init demo db1 \(options) -- app"),
                 is: """
                     raftctl: the health check is untried, because its service does not run here; \
-                    if it does not pass once the service has started, init undoes its changes
+                    if it does not pass once this machine runs the service, init undoes its changes
                     raftctl: waiting for the service to start and pass its health check
                     raftctl: the time is up after 700 ms
                     raftctl: the health check fails with status 1

@@ -61,7 +61,7 @@ struct StateWordingTests {
     }
 
     @Test(
-        "the state output is wrapped to the terminal's width without losing any word",
+        "the state output is wrapped to the terminal's width and loses only unremarkable columns",
         arguments: [60, 80])
     func width(_ width: Int) throws {
         func words(_ lines: [String]) -> Set<Substring> {
@@ -70,7 +70,8 @@ struct StateWordingTests {
         for view in try faultyViews().prefix(300) {
             let lines = view.tableLines(plain, width: width)
             #expect(lines.filter { $0.count > width } == [])
-            #expect(words(lines) == words(view.tableLines(plain)))
+            let optional: Set<Substring> = view.leaderReport == nil ? [] : ["VOTE", "LEADER"]
+            #expect(words(lines).union(optional) == words(view.tableLines(plain)).union(optional))
             let painted = view.tableLines(TextPainter(isOn: true), width: width)
             #expect(painted.map(\.visibleWidth) == lines.map(\.count))
         }
@@ -87,11 +88,11 @@ struct StateWordingTests {
         }
         view.peers[1].status = .unreachable(.refused)
         #expect(
-            view.tableLines(plain, width: 80).prefix(8).joined(separator: "\n") == """
-                ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE  KEY       FLOATING IP
-                 1  127.0.0.1:7001  leader       4       1     1  held   ebae9045  10.0.1.99
+            view.tableLines(plain, width: 60).prefix(8).joined(separator: "\n") == """
+                ID  ADDRESS         ROLE      TERM  LEASE  FLOATING IP
+                 1  127.0.0.1:7001  leader       4  held   10.0.1.99
                  2  127.0.0.1:7002  unreachable
-                 3  127.0.0.1:7003  follower     4       1     1  -      ebae9045  -
+                 3  127.0.0.1:7003  follower     4  -      -
 
                 ID  COMMAND
                  1  running for 0 ms

@@ -55,7 +55,8 @@ struct LostGuardVerdictTests {
             $0[0].command = killed()
             $0[0].command?.state = .failingCheck
         }
-        #expect(texts(view) == ["the service on peer 1 fails its check: see the journal there"])
+        #expect(
+            texts(view) == ["the service on peer 1 fails its check: see the log of raftd there"])
     }
 
     @Test("a follower that has lost its guard gets other advice than one whose service has failed")
@@ -66,8 +67,8 @@ struct LostGuardVerdictTests {
         }
         #expect(
             texts(view) == [
-                "peer 2 has not run the service since it failed there: fix the error in the "
-                    + "journal there, and then test the fix with raftctl rehearse 2",
+                "peer 2 has not run the service since it failed there (exited with status 137): "
+                    + "see the log of raftd there, fix the error, and then test the fix with raftctl rehearse 2",
                 "peer 3 has not run the service since raftd's guard process was killed there: "
                     + "\(advice), and then run raftctl rehearse 3",
             ])

@@ -124,7 +124,7 @@ def init_and_update_warn_of_an_address_in_a_tunnel(setup):
 def a_check_that_times_out_is_answered_with_its_option(setup):
     host = setup.first
     init = "raftctl init slow db1 --floating-ip 10.0.1.98 --check-command 'test ! -e /srv/rush || sleep 60'"
-    check("untried, because this machine does not hold the floating address" in host.type(init), "init says why")
+    check("untried" not in host.type(init), "a correct init begins with no warning")
     refuses(host, "raftctl update slow --check-command 'sleep 60'", "raise --check-timeout")
     host.type("touch /srv/rush")
     wait(lambda: "raise --check-timeout" in host.enter("raftctl", "check").stdout, "check names the option", 60)
@@ -174,6 +174,22 @@ def a_failed_init_leaves_the_machine_as_it_was(setup):
     host.write("/root/init", f'exec {SITE} --untried-check --check-command "kill -HUP $$; false"\n')
     said = host.type("sh init", status=1)
     check("interrupted" in said and state(host) == before, said + state(host))
+
+
+def init_acknowledges_ctrl_c_while_it_waits_for_a_unit(setup):
+    host = setup.second
+    unit = "/etc/systemd/system/slow.service"
+    host.write(unit, "[Service]\nExecStart=sleep 1d\n"
+                     "ExecStop=sh -c 'touch /srv/stopping; until test -e /srv/stop; do sleep 0.1; done'\n")
+    host.type("systemctl daemon-reload && systemctl start slow")
+    line = "raftctl init slow db2 --unit slow --port 7009"
+    host.begin(line)
+    wait(lambda: host.enter("test", "-e", "/srv/stopping").returncode == 0, "the unit is stopping", 60)
+    host.enter("pkill", "-INT", "-x", "raftctl")
+    host.read_until("interrupted; init will undo", line)
+    host.write("/srv/stop", "")
+    check("this machine is as it was" in host.result(line, status=1), "init is undone")
+    host.type(f"systemctl is-active slow && systemctl stop slow && rm {unit} && systemctl daemon-reload")
 
 
 def the_only_member_returns_to_the_plain_service(setup):
@@ -301,7 +317,7 @@ def a_former_unit_ends_with_its_peer(setup):
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
          a_check_that_times_out_is_answered_with_its_option, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
-         a_killed_init_can_be_typed_again, join_checks_first,
+         init_acknowledges_ctrl_c_while_it_waits_for_a_unit, a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
          a_witness_stops_its_copy_of_a_unit, the_leader_refuses_a_check_that_fails,
          a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]

@@ -30,11 +30,12 @@ CREATE = "Start the cluster on three machines"
 FAILOVER = "Try a failover"
 REHEARSE = "Prove that every machine can take over"
 MOVE_THE_UNIT = "Move the service too"
+WAY_BACK = "Go back to moving only the address"
 RESCUE = "Rescue the store from a surviving peer"
 START_OVER = "Start over with a new cluster"
 # walk.py follows the first two sections as well, and all sections that are not listed here.
 SECTIONS = (PACKAGE, REHEARSE, CREATE, FAILOVER, MOVE_THE_UNIT, "Replace a machine", NIGHTLY, RESCUE, START_OVER,
-            "Uninstall")
+            WAY_BACK, "Uninstall")
 
 # How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20.
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
@@ -226,6 +227,18 @@ def restart_nginx_alone(start):
     return f"the client's gap in systemctl restart nginx is {median(gaps)}"
 
 
+def init_advises_how_to_begin_without_the_server(start):
+    host = start.hosts[0]
+    init = f"raftctl init early db1 --election-timeout 1s --floating-ip {ADDRESS}/24"
+    host.type("systemctl stop nginx")
+    said = host.type(f"{init} --check-command 'curl -fsS localhost'", status=1)
+    check("curl: (7)" in said and "untried" not in said, said)
+    host.type(f"{init} && systemctl start nginx")
+    start.run_printed_commands(host.type(re.search("run: (raftctl update .*)", said)[1]))
+    start.prints(host, "raftctl state", "check passes")
+    host.type("raftctl leave early --undo")
+
+
 def three_commands(start):
     start.client = Client(ADDRESS)
     start.watch.exclusive = (has_address,)
@@ -233,7 +246,7 @@ def three_commands(start):
     processes = list(map(nginx_processes, start.hosts))
     said = "".join(start.type(start.hosts[0], CREATE, command) for command in ("init", "invite", "wait"))
     for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to invite: db3.",
-                  "survives a stall of 2.0 s"):
+                  "during a stall of 2.0 s"):
         check(words in said, f"{words}: {said}")
     check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
     start.settles()
@@ -246,28 +259,72 @@ def three_commands(start):
 
 def the_address_leaves_a_stopped_nginx(start):
     start.type(start.follower(), FAILOVER, "curl")
-    start.type(start.follower(), FAILOVER, "state")
+    follower = start.follower()
+    follower.type("stty columns 80")
+    start.type(follower, FAILOVER, "state")
+    follower.type("stty columns 0")
     former, gap = start.moves(lambda leader: start.type(leader, FAILOVER, "stop"))
     start.prints(former, "raftctl state", "can lose 1 more peer")
     start.type(former, FAILOVER, "check")
+    former.type("raftctl metrics --here --timeout 30s | grep '^raft_check_passing.* 0$'")
+    start.prints(former, "raftctl history", f"the health check failed on {former.name}")
     check(not runs_nginx(former), "the cluster does not start nginx")
     start.type(former, FAILOVER, "start")
     wait(lambda: "checkFails" not in former.enter("raftctl", "check", "--json").stdout, "the warning is gone", 60)
     return f"the client's gap is {gap:.0f} ms"
 
 
+def a_paused_outage_is_reported_as_the_client_sees_it(start):
+    leader = start.settles()
+    begin = start.client.answers[-1][0]
+    leader.type("raftctl pause && systemctl stop nginx")
+    start.prints(leader, "raftctl history", "it is still down")
+    time.sleep(5)
+    said = leader.type("raftctl check --timeout 3s", status=1)
+    check("web is down" in said and "connect to server" in said and has_address(leader), said)
+    leader.type("systemctl start nginx && raftctl resume")
+    check(start.settles() is leader, "the address stays")
+    [gap] = json.loads(leader.type("raftctl history --json --timeout 30s"))[-1]["gaps"]
+    seen = start.client.gap(begin, time.monotonic())
+    check(gap["isOver"] and seen / 2 < gap["milliseconds"] < seen * 2, f"the client's gap is {seen} ms: {gap}")
+    return f"the client's gap is {seen:.0f} ms, and that in the history {gap['milliseconds']} ms"
+
+
 def rehearse(start):
     leader = start.settles()
     start.type(leader, REHEARSE)
     check(start.settles() is leader, "the address is back")
+    start.prints(leader, "raftctl history", "handed over on request")
 
 
 def let_the_cluster_run_the_unit(start):
-    start.roll_out(MOVE_THE_UNIT)
+    said = start.type(start.hosts[0], MOVE_THE_UNIT)
+    check(WAY_BACK in said and "--without unit" not in said, said)
+    start.run_printed_commands(said)
     start.watch.exclusive = (runs_nginx, has_address)
     start.settles()
     wait(lambda: "\nnginx runs on db" in start.hosts[1].enter("raftctl", "state").stdout, "state names the unit")
     start.hosts[0].type("raftctl --timeout 30s check")
+
+
+def go_back_to_moving_only_the_address(start):
+    leader = start.settles()
+    begin = start.client.answers[-1][0]
+    start.watch.exclusive = (has_address,)
+    said = start.type(start.hosts[0], WAY_BACK, "update")
+    check("will run nowhere" in said and WAY_BACK in said, said)
+    for host in sorted(start.hosts, key=lambda host: host is leader):
+        start.type(host, WAY_BACK, "restart")
+    start.settles()
+    gap = start.client.gap(begin, time.monotonic())
+    check(all(map(runs_nginx, start.hosts)), "nginx runs everywhere")
+    former, _ = start.moves(Host.shut_down)
+    former.switch_on()
+    former.boot()
+    wait(lambda: runs_nginx(former), "nginx starts at boot")
+    start.settles()
+    start.prints(former, "raftctl history", "has since restarted")
+    return f"the client's gap is {gap:.0f} ms"
 
 
 def remove_the_health_check(start):
@@ -415,7 +472,9 @@ def remove_the_package(start):
     host.type("systemctl is-active nginx && systemctl is-enabled nginx")
 
 
-STEPS = [install, restart_nginx_alone, three_commands, the_address_leaves_a_stopped_nginx, rehearse,
+STEPS = [install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, three_commands,
+         the_address_leaves_a_stopped_nginx, a_paused_outage_is_reported_as_the_client_sees_it, rehearse,
+         let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
          let_the_cluster_run_the_unit, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
          upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]

@@ -23,6 +23,9 @@ extension Command {
                 and to get ready. Gaps under the same leader get their own lines, up to the last
                 eight. A failure within 1 s of a start counts as part of the previous gap.
 
+                With --check-on all, a gap also begins at the first of --check-failures failed
+                checks on the leader, and lasts until a leader's check passes.
+
                 A gap begins when the old leader, or the guard process that supervises its service,
                 asks for an election. If neither could ask, for example after a hang, the gap is
                 counted from the leader's last sign of life, and is marked "at most".

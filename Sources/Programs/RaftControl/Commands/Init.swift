@@ -7,6 +7,7 @@ internal import RaftGuard
 internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
@@ -44,6 +45,10 @@ extension Command {
                 machines. Each MACHINE is a host name or an address, and the machines get the ids 1,
                 2, 3 in the order that you list them.
 
+                With only --floating-ip and --check-command, your server keeps running on every
+                machine, and only the address moves. If you cannot install that server before the
+                address exists, leave out the check, and add it later with raftctl update.
+
                 init writes /etc/raft/NAME.json, a new key and the drop-ins for systemd, and then
                 enables and starts raftd@NAME. A unit that you name with --unit is disabled, because
                 the cluster starts it from now on, and is restarted if it is running. Once the
@@ -77,6 +82,7 @@ extension Command {
                 "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromSetup,
             examples: [
+                "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost'",
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
@@ -119,20 +125,25 @@ extension Command {
         trial.knownChecks = []
         switch trial.decision {
         case .notNew: break
+        // No running service is at stake, and the peer tries the check in a moment.
+        case .skip where setup.service.kind == .address && !trial.isWaived: break
         case .skip(let reason):
             context.console.printNotice(
-                "the health check is untried, because \(reason); if it does not pass once the "
-                    + "service has started, init undoes its changes")
+                "the health check is untried, because \(reason); if it does not pass once this "
+                    + "machine \(setup.service.kind.keeps), init undoes its changes")
         case .run:
             let failure = try installation.runHealthCheck(
                 of: setup.service, id: id, in: setup.configuration, nil)
             try interruptions.throwIfInterrupted()
             if let failure {
-                throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
+                throw HealthCheckTrial.failedTrialError(
+                    failure, remedy: "Correct --check-command",
+                    ifTooEarly: setup.service.adviceForMissingServer(cluster: request.name))
             }
         }
         let facts = try installation.readMachineFacts(for: setup)
         let plan = SetupPlan.initializingCluster(request, setup, on: facts)
+        try interruptions.throwIfInterrupted()
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
         // A unit that was stopped before shows only now where its processes run.
@@ -152,7 +163,8 @@ extension Command {
                 request.preferredMachineNotice(ownID: id),
             ]
             .compactMap(\.self))
-        let subject = request.service.raftdArguments.isEmpty ? "leads" : "runs the service of"
+        let subject =
+            request.service.raftdArguments.isEmpty ? "leads" : "\(request.service.kind.keeps) of"
         try context.console.write(
             lines: ["This machine \(subject) \(request.name), as peer \(id). Next, run:", ""]
                 + request.nextCommands(ownID: id).map { "  \($0)" })
@@ -166,7 +178,8 @@ extension InitRequest {
     fileprivate func makeValidatedSetup(on installation: Installation) throws -> ValidatedSetup {
         let id = try installation.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
-            throw CommandError("this machine is a witness; run init on one that runs the service")
+            throw CommandError(
+                "this machine is a witness; run init on one that \(service.kind.keeps)")
         }
         let files = SharedClusterFiles(
             clusterFileText: clusterFileText, keyFileText: KeyFile.randomKeyLine(), service: service

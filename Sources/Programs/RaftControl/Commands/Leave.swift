@@ -67,7 +67,7 @@ extension Command {
             return try executor.leave(cluster, isCopy: identity.findOriginal() != nil)
         }
         try identity.checkThatDataIsNoCopy()
-        try context.checkUndoIsAllowed(installedState, view)
+        try context.checkUndoIsAllowed(on: installation, view)
         // An original that listens only at 127.0.1.1 cannot answer its clone. Behind NAT, the address
         // leads elsewhere too, but there the peer runs.
         if let address = identity.ownAddressLeadingElsewhere,
@@ -89,8 +89,16 @@ extension Command {
 extension CommandContext {
     /// Throws if it is unsafe to run `leave --undo` on this machine, for example because the
     /// cluster has other members.
-    func checkUndoIsAllowed(_ installedState: InstalledClusterState, _ view: ClusterView?) throws {
-        if let blocker = installedState.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
+    func checkUndoIsAllowed(on installation: Installation, _ view: ClusterView?) throws {
+        let state = installation.installedState
+        // After a plain `leave`, only the note still has the service.
+        let noted = try? ServiceDefinition(state.note?.serviceArguments ?? [])
+        let hasUnits = [installation.configuredService, noted].contains {
+            $0?.options.units.isEmpty == false
+        }
+        if let blocker = state.reasonToRefuseUndo(
+            view, isForced: arguments.has(.force), hasUnits: hasUnits)
+        {
             throw CommandError(blocker)
         }
     }

@@ -14,13 +14,16 @@ extension Command {
         syntax: CommandSyntax(
             "pause", "let you stop and start the service by hand, without a failover",
             explanation: """
-                Lets you stop and start the service's unit by hand without causing a failover, for
-                example to migrate its data. Run it on the leader's machine, and run raftctl resume
-                when you are done.
+                Lets you stop and start your server by hand without causing a failover, for example
+                to migrate its data. Run it on the leader's machine, and run raftctl resume when you
+                are done.
 
-                While the leader is paused, it runs no health check and never starts the unit. It
-                keeps the floating address, and does not hand over to a preferred machine. The pause
-                survives a restart of the peer, but ends if the peer sees another leader.
+                A paused leader keeps the floating address, never starts a unit, and does not hand
+                over to a preferred machine. The pause survives a restart of the peer, but ends if
+                the peer sees another leader.
+
+                With --check-on all, the health check goes on, and raftctl check reports its result.
+                A pause turns off any other check, and any check that runs as root.
 
                 A pause does not prevent every failover. If this machine dies or is cut off, it
                 still loses its lease, and another machine starts the service. raftctl transfer and
@@ -29,13 +32,21 @@ extension Command {
                 Exits with 1 unless this machine is the leader. If the cluster has keys, this
                 command needs the key file.
                 """,
-            examples: ["raftctl pause && systemctl stop app && migrate && raftctl resume"])
+            examples: [
+                "raftctl pause && systemctl stop app && migrate",
+                "systemctl start app && raftctl resume",
+            ])
     ) { context in
-        try context.console.write(lines: [
-            "\(context.setPaused(true)) is paused until raftctl resume.",
-            "If this machine dies or is cut off, or its raftd stops, another one takes over and starts "
-                + "the service. To prevent that, drain the others, and undrain them afterwards.",
-        ])
+        let (name, command) = try context.setPaused(true)
+        let takeover =
+            command?.isAddressOnly == true
+            ? "takes the address" : "takes over and starts the service"
+        let lines = [
+            "\(name) is paused until raftctl resume.", command?.check?.noticeAfterPause,
+            "If this machine dies or is cut off, or its raftd stops, another one \(takeover). "
+                + "To prevent that, drain the others, and undrain them afterwards.",
+        ]
+        try context.console.write(lines: lines.compactMap(\.self))
         return .done
     }
 
@@ -45,24 +56,31 @@ extension Command {
             "resume", "end a pause, so that the cluster manages the service again",
             explanation: """
                 Ends a raftctl pause, so that the cluster manages the service again. Run it on the
-                leader's machine. The leader starts the unit if it is stopped, and runs the health
-                check again, with a new start period (--check-grace).
+                leader's machine. The leader starts its unit if that is stopped. If only an address
+                moves, start your server yourself first. A failing health check causes a failover
+                again after a new start period (--check-grace).
 
                 Exits with 1 unless this machine is the leader.
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
-        try context.console.write("\(context.setPaused(false)) is no longer paused.\n")
+        let (name, command) = try context.setPaused(false)
+        try context.console.write("\(name) is no longer paused.\n")
+        if command?.check == .failing {
+            context.console.printNotice(
+                "the last health check on \(name) has failed; start your server there, unless you "
+                    + "just have")
+        }
         return .done
     }
 }
 
 extension CommandContext {
     /// Tells the leader to pause or resume its supervision of the service, and returns the name of
-    /// the leader's machine.
+    /// the leader's machine and its report afterwards.
     ///
     /// It is an error if the leader is not on this machine.
-    fileprivate func setPaused(_ isPaused: Bool) throws -> String {
+    fileprivate func setPaused(_ isPaused: Bool) throws -> (name: String, CommandReport?) {
         let client = try makeClient()
         let context = withDefaultTimeout(.seconds(2))
             .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
@@ -82,6 +100,15 @@ extension CommandContext {
         }
         _ = try context.withFreshDeadline.sendAndThrowIfRefused(
             .pause(isPaused), to: leader, client)
-        return name
+        let report = try? context.withFreshDeadline.fetchState(of: leader, client)
+        return (name, report?.command)
+    }
+}
+
+extension CommandReport.CheckState {
+    fileprivate var noticeAfterPause: String {
+        self == .off
+            ? "Until then, nothing is being checked here, so raftctl check will not see an outage."
+            : "The health check goes on, but the address stays here even if the check fails."
     }
 }

@@ -20,6 +20,8 @@ extension Command {
                 back. Without names, it takes all followers except witnesses and drained machines.
                 It prints a table with the time that each move took, or the reason why the service
                 does not work there. In a cluster without a service, it moves only the leadership.
+                If only an address moves, it tests that each machine takes the address and passes
+                its health check, but not that your server listens at that address.
 
                 Each move interrupts the service, and real clients reach each machine's data. So
                 the command asks first, unless you give --yes.
@@ -62,7 +64,7 @@ extension CommandContext {
     fileprivate func askForConsent(to rehearsal: Rehearsal) throws {
         guard let readAnswer = console.readAnswer else {
             throw arguments.usageError(
-                "each move of a rehearsal interrupts the service; without a terminal, add --yes")
+                "each move of a rehearsal interrupts the clients; without a terminal, add --yes")
         }
         console.writeToStandardError("\(rehearsal.warning)\nGo on? [y/N] ")
         let answer = (readAnswer() ?? "").lowercased().filter { !$0.isWhitespace }

@@ -18,7 +18,7 @@ extension Command {
                 Below the table, each finding has a line that says what to do next. The last line
                 says where the service runs, or who leads, and how many more peers the cluster can
                 lose. On a terminal, long lines wrap, and columns that do not fit continue below the
-                table.
+                table, or are left out if they show nothing unusual.
 
                 Exits with 0 if a majority of the members, including the leader, name the same
                 leader in the same term, and no peer belongs to another cluster with the same name.

@@ -76,7 +76,8 @@ extension CommandContext {
             $0.isComplete || !$0.serviceSuccessors.isEmpty
         }
         guard let blocker = view.transferBlocker else { return }
-        throw CommandError("the service was not moved, because \(view.verdict.text(of: blocker))")
+        throw CommandError(
+            "\(view.setup.subject) was not moved, because \(view.verdict.text(of: blocker))")
     }
 
     /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
@@ -165,7 +166,7 @@ extension ClusterView {
             let preferred = candidates.max(by: { $0.peer.priority < $1.peer.priority })
         else { return nil }
         let name = machines.namesJoinedByAnd([preferred.id])
-        let subject = current.report?.command == nil ? "the leadership" : "the service"
+        let subject = current.report?.command == nil ? "the leadership" : setup.subject
         let direction = preferred.id == former ? "back to" : "to"
         return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
             + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "

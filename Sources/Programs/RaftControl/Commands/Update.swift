@@ -223,12 +223,14 @@ extension CommandContext {
             ownID: outcome.id, view: view, file: setup.configuration,
             peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty,
             displacedPeers: addressUpdate.displacedPeers)
+        let running = old.withRunningService(on: facts)
         let rollout = RolloutInstructions(
             name: installation.paths.name, plan: rolloutPlan,
             isCheckWaived: arguments.has(.untriedCheck),
             hasCheck: files.service.options.check != nil, isServiceNew: isServiceNew,
-            revertingArguments: setup.files.argumentsToRevert(to: old.withRunningService(on: facts))
-        )
+            revertingArguments: setup.files.argumentsToRevert(to: running),
+            takesOverServer: running.service.kind == .address
+                && !files.service.options.units.isEmpty)
 
         // Print what has changed, and what is left to do.
         let hasStepsLeft = outcome.needsRestart || rolloutPlan.hasStepsLeft

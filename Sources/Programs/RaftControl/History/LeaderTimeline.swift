@@ -90,18 +90,13 @@ struct LeaderTimeline: Equatable {
         /// It began either when the service stopped under this leader, or when the tenure ended. It
         /// is `nil` if no peer remembers either event.
         var lastOutage: Outage?
-        /// The previous leader, if it handed over leadership after its service or guard had failed.
-        ///
-        /// It is `nil` if this tenure began for any other reason.
-        var failedLeader: FailedLeader?
+        /// The hand-over with which this tenure began, if anything is known about it.
+        var precedingHandOver: HandOver?
         /// Whether the previous leader gave way, because it could not reach a majority in time.
         var hasLeaderGivenWay = false
-    }
-
-    /// A leader that has handed over after a failure, and what has failed there.
-    struct FailedLeader: Equatable {
-        let id: NodeID
-        let cause: ServiceDowntime.Cause
+        /// Why this leader has handed over, as it remembers.
+        var handOverReason: LeaderChange.HandOverReason?
+        var isAddressOnly = false
     }
 
     /// All known tenures, in the order of their terms.
@@ -132,7 +127,8 @@ struct LeaderTimeline: Equatable {
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
                     cause: change.cause, serviceStartTime: change.serviceStartTime,
                     reportingPeers: [history.peer], outages: change.outages,
-                    hasLeaderGivenWay: change.hasLeaderGivenWay))
+                    hasLeaderGivenWay: change.hasLeaderGivenWay,
+                    handOverReason: change.handOverReason, isAddressOnly: change.isAddressOnly))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow
@@ -145,6 +141,8 @@ struct LeaderTimeline: Equatable {
         if change.hasLeaderGivenWay { tenures[index].hasLeaderGivenWay = true }
         tenures[index].serviceStartTime = tenures[index].serviceStartTime ?? change.serviceStartTime
         tenures[index].outages += change.outages
+        tenures[index].handOverReason = tenures[index].handOverReason ?? change.handOverReason
+        if change.isAddressOnly { tenures[index].isAddressOnly = true }
         guard !tenures[index].reportingPeers.contains(history.peer) else { return }
         tenures[index].reportingPeers.append(history.peer)
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
@@ -233,10 +231,8 @@ struct LeaderTimeline: Equatable {
                 if new.reportingPeers == [old.leadership.leader] { new.beganEarlier = true }
             }
             recordServiceStopTime(after: &old, noLaterThan: new.since)
-            if let cause = old.openOutage?.cause, cause.isFailure,
-                new.cause == ElectionCause.leadershipTransfer.rawValue
-            {
-                new.failedLeader = FailedLeader(id: old.leadership.leader, cause: cause)
+            if new.cause == ElectionCause.leadershipTransfer.rawValue {
+                new.precedingHandOver = HandOver(ending: old)
             }
             new.serviceEnd = serviceEnd
             new.serviceBound = serviceBound
@@ -254,10 +250,10 @@ struct LeaderTimeline: Equatable {
         tenures[tenures.count - 1] = last
     }
 
-    /// Whether any peer remembers a start of the service.
+    /// Whether any peer remembers a start of the service, or moves an address.
     ///
     /// If none does, the cluster may have no service at all.
-    var hasService: Bool { tenures.contains { $0.serviceStartTime != nil } }
+    var hasService: Bool { tenures.contains { $0.serviceStartTime != nil || $0.isAddressOnly } }
 
     /// Records when the service last stopped under the leader of `tenure`.
     ///
@@ -272,7 +268,8 @@ struct LeaderTimeline: Equatable {
     ) {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
-        guard !tenure.hadNoService, hasService else { return }
+        let isFirstKnownOutage = serviceEnd == nil && tenure.openOutage?.isAddressOnly == true
+        guard !tenure.hadNoService || isFirstKnownOutage, hasService else { return }
         serviceEnd = tenure.lastOutage?.since
         serviceBound = tenure.lastOutage?.bound
         isServiceEndFailedCheck = tenure.lastOutage?.isFromFailedCheck == true
@@ -309,12 +306,23 @@ extension LeaderTimeline.Tenure {
     /// the service.
     ///
     /// It is `nil` if there is no such outage.
-    fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
+    var openOutage: Outage? { outages.last { $0.until == nil } }
 
     /// The service outages that began and ended during this tenure.
     ///
     /// If the leader still leads, an ongoing outage is included too.
-    var outagesWithinTenure: [Outage] { outages.filter { $0.until != nil || until == nil } }
+    var outagesWithinTenure: [Outage] {
+        outages.filter { ($0.until != nil || until == nil) && !continuesEarlierOutage($0) }
+    }
+
+    /// Returns whether an outage is already part of ``downtimeBeforeServiceStart(at:)``.
+    ///
+    /// Suppose that nginx is down everywhere, and peer 2 takes the address from peer 1. Peer 2
+    /// records an outage from its election on, but for the clients, peer 1's outage goes on.
+    func continuesEarlierOutage(_ outage: Outage) -> Bool {
+        guard outage.isAddressOnly, serviceEnd != nil else { return false }
+        return serviceStartTime.map { outage.since < $0 } ?? true
+    }
 
     /// Whether it is certain that this leader never started the service.
     ///

@@ -21,6 +21,22 @@ struct Outage: Equatable {
     var cause: ServiceDowntime.Cause?
     /// Whether the outage is counted from the first failed health check, and not from the stop.
     var isFromFailedCheck = false
+    var isAddressOnly = false
+
+    var causeInWords: String? {
+        switch cause {
+        case nil: nil
+        case .failed where isAddressOnly:
+            isFromFailedCheck ? "the health check failed" : "the address could not be kept"
+        case .failed: "the service failed"
+        case .lease:
+            isAddressOnly
+                ? "a lapsed lease removed the address" : "a lapsed lease ended the service"
+        case .stopped: isAddressOnly ? "raftd removed the address" : "raftd stopped the service"
+        case .lostGuard: "raftd's guard process was killed"
+        case .systemdSilent: "systemd did not answer"
+        }
+    }
 
     func length(at now: Instant) -> Duration { (until ?? EventTime(now)) - since }
 
@@ -30,7 +46,7 @@ struct Outage: Equatable {
         if let bound { json.write(bound.rawValue, "is") }
         json.write(until != nil, "isOver")
         json.write(cause?.rawValue, "cause")
-        json.write(cause?.inWords, "why")
+        json.write(causeInWords, "why")
         if isFromFailedCheck { json.write(true, "fromFailedCheck") }
     }
 }

@@ -23,13 +23,15 @@ struct ReportedLeaderChanges: Equatable {
         var beganEarlier = false
         var gaps: [ServiceDowntime] = []
         var hasLeaderGivenWay = false
+        var handOverReason: LeaderChange.HandOverReason?
+        var isAddressOnly = false
 
         /// The service outages under this leader, with absolute start and end times.
         var outages: [Outage] {
             gaps.map {
                 Outage(
                     since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause,
-                    isFromFailedCheck: $0.isFromFailedCheck)
+                    isFromFailedCheck: $0.isFromFailedCheck, isAddressOnly: isAddressOnly)
             }
         }
     }
@@ -56,7 +58,8 @@ extension ReportedLeaderChanges {
                         EventTime($0, before: received.arrivalTime)
                     },
                     beganEarlier: change.beganEarlier, gaps: change.downtimes,
-                    hasLeaderGivenWay: change.hasLeaderGivenWay)
+                    hasLeaderGivenWay: change.hasLeaderGivenWay,
+                    handOverReason: change.handOverReason, isAddressOnly: change.isAddressOnly)
             }
         }
         if pages.last?.reply.nextPage != nil {

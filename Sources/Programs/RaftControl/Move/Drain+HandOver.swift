@@ -43,7 +43,10 @@ struct Drain {
         }
         let message = "\(subjectAndVerb) drained; \(machines.describe(leader))"
         guard outcome.ending == .starting else { return message }
-        return "\(message); the service is still starting there: see \(file.raftctl("state"))"
+        let state =
+            driver.view.setup == .address
+            ? "it is still taking the address" : "the service is still starting there"
+        return "\(message); \(state): see \(file.raftctl("state"))"
     }
 
     /// Drains this machine's peers for `drain --all`, and returns a message that names the leader.
@@ -78,11 +81,11 @@ struct Drain {
         let name = machines.namesJoinedByAnd([target])
         let reason: String? =
             if !isLeader {
-                "\(subjectAndVerb) not the leader, so --to would try nothing; drain the machine that runs the service"
+                "\(subjectAndVerb) not the leader, so --to would try nothing; drain the leader"
             } else if ids.contains(target) {
                 "--to names \(name) itself; name another machine"
             } else if file.peer(target)?.priority == 0 {
-                "\(name) is a witness, which never runs the service"
+                "\(name) is a witness, which only votes"
             } else {
                 nil
             }
@@ -114,8 +117,10 @@ extension Drain {
     private func describeFailure(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
         if let peer = outcome.pausedPeer { return describePause(of: peer, outcome, driver) }
         let cause = driver.explanation(of: outcome.ending)
+        let setup = driver.view.setup
+        let recoveryAdvice = "to \(setup.keep) there again, run: \(recoveryCommand)"
         if case .refused = outcome.ending, let host = driver.move.proof?.peer {
-            return "the service has moved to \(machines.namesJoinedByAnd([host])), but "
+            return "\(setup.subject) has moved to \(machines.namesJoinedByAnd([host])), but "
                 + "\(machines.namesJoinedByAnd(ids)) has not confirmed its drain: \(cause)"
         }
         guard outcome.stillDrained.isEmpty else {
@@ -137,13 +142,16 @@ extension Drain {
         }
         switch outcome.ending {
         case .interrupted where !isDrained: return "nothing was drained, because \(cause)"
-        case .unreachable: return "the service was not moved, because \(cause)"
+        case .unreachable: return "\(setup.subject) was not moved, because \(cause)"
         case .blocked where isDrained:
             return
-                "\(subjectAndVerb) still drained, and the service was not moved, because \(cause)"
+                "\(subjectAndVerb) still drained, and \(setup.subject) was not moved, because \(cause)"
         case .blocked: return "nothing was drained, because \(cause)"
         case .notHandedOver where driver.view.leaderReport?.command?.state == .stopping:
-            return "\(subjectAndVerb) drained, but the service is still stopping there; it moves "
+            let state =
+                setup == .address
+                ? "still giving up the address" : "the service is still stopping there"
+            return "\(subjectAndVerb) drained, but \(state); it moves "
                 + "afterwards, and nothing brings it back if it fails: see \(file.raftctl("state"))"
         case .notHandedOver:
             return "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer "
@@ -156,14 +164,15 @@ extension Drain {
     private func describeUndoneDrain(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
         let hasTriedAll =
             outcome.ending == .failed && driver.move.goal.target == nil && monitoringTime == nil
-        let headline = hasTriedAll ? "the service does not work on another machine: " : ""
+        let setup = driver.view.setup
+        let headline = hasTriedAll ? "\(setup.program) does not work on another machine: " : ""
         let drain =
             outcome.undrained.isEmpty
             ? "\(subjectAndVerb) not drained"
             : "the drain of \(machines.namesJoinedByAnd(outcome.undrained)) was undone"
         let undone = "\(headline)\(driver.explanation(of: outcome.ending)); \(drain)"
         if let host = outcome.restoredOn {
-            return "\(undone), and the service runs on \(machines.namesJoinedByAnd([host]))"
+            return "\(undone), and \(setup.isOn) \(machines.namesJoinedByAnd([host]))"
         }
         guard let origin = driver.move.origin else {
             return "\(undone); see \(file.raftctl("state"))"
@@ -173,7 +182,7 @@ extension Drain {
             return
                 "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see \(file.raftctl("state"))"
         }
-        return "\(undone); to move the service back, run: \(transferCommand(to: origin))"
+        return "\(undone); to move \(setup.subject) back, run: \(transferCommand(to: origin))"
     }
 
     private func describePause(of peer: NodeID, _ outcome: MoveOutcome, _ driver: MoveDriver)
@@ -216,9 +225,9 @@ extension Drain {
         "somebody has lifted the drain of \(machines.namesJoinedByAnd(peers))"
     }
 
-    /// The advice that tells the user how to bring the service back to the drained machine.
-    private var recoveryAdvice: String {
-        "to run the service there again, run: \(file.raftctl("undrain", machines.argument(for: ids[0]))) && "
+    /// The command that brings the service back to the drained machine.
+    private var recoveryCommand: String {
+        "\(file.raftctl("undrain", machines.argument(for: ids[0]))) && "
             + transferCommand(to: ids[0])
     }
 

@@ -121,7 +121,8 @@ struct MoveDriver {
         } else if let problem = view.leaderServiceProblem {
             lastProblem = view.verdict.sentence(for: problem).cause
         } else {
-            lastProblem = "the service has only just started on \(name)"
+            let event = view.setup == .address ? "arrived" : "started"
+            lastProblem = "\(view.setup.subject) has only just \(event) on \(name)"
             wasWorking = true
         }
     }
@@ -135,7 +136,8 @@ struct MoveDriver {
         case .refused(let peer, let reply?): "\(client.refusalError(reply, from: peer, "refuses"))"
         case .refused(let peer, nil): sendError.map { "\($0)" } ?? "peer \(peer) did not answer"
         case .failed: move.failedRuns.last?.sentence(in: view) ?? lastProblem
-        case .displaced: "the service has not stayed where it was tried, because \(lastProblem)"
+        case .displaced:
+            "\(view.setup.subject) has not stayed where it was tried, because \(lastProblem)"
         case .timedOut:
             "the time ran out, and \(move.failedRuns.last?.sentence(in: view) ?? lastProblem)"
         case .interrupted: "the command was interrupted"

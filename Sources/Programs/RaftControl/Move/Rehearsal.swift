@@ -18,7 +18,9 @@ struct Rehearsal {
 
     /// The peer that leads before and after the rehearsal.
     private let home: NodeID
-    private let hasService: Bool
+    /// What moves, or `nil` if that is only the leadership.
+    private let setup: SetupKind?
+    private let hasAddressCheck: Bool
     private let context: CommandContext
     private let client: ClusterClient
     private var trials: [NodeID: Trial] = [:]
@@ -57,7 +59,7 @@ struct Rehearsal {
         let witnesses = view.peers.filter { $0.peer.priority == 0 }.map(\.id)
         if let witness = named.first(where: witnesses.contains) {
             let name = view.machines.namesJoinedByAnd([witness])
-            throw refusal("\(name) is a witness, which never runs the service")
+            throw refusal("\(name) is a witness, which never \(view.setup.keeps)")
         }
         let successors = view.members.filter {
             $0 != leader.id && !witnesses.contains($0) && view.report(of: $0)?.isDrained != true
@@ -65,7 +67,8 @@ struct Rehearsal {
         targets = named.isEmpty ? successors : named.distinct
         guard !targets.isEmpty else { throw refusal("no other machine may take over") }
         home = leader.id
-        hasService = view.serviceName != nil
+        setup = view.serviceName == nil ? nil : view.setup
+        hasAddressCheck = leader.command?.check != nil
         self.context = context
         self.client = client
         pauses.record(view)
@@ -133,7 +136,7 @@ struct Rehearsal {
     private mutating func restIfDue(on host: NodeID) {
         guard .now >= lastRest + Self.longestTimeWithoutRest, !isPaused else { return }
         context.console.printNotice(
-            "leaving the service on \(name(of: host)) for \(Self.restDuration.inWords), so that "
+            "leaving \(subject) on \(name(of: host)) for \(Self.restDuration.inWords), so that "
                 + "monitoring does not take the moves for one long outage")
         lastRest = .now + Self.restDuration
         while .now < lastRest, !isInterrupted, !isPaused {
@@ -150,7 +153,7 @@ struct Rehearsal {
 // The rehearsal's output.
 extension Rehearsal {
     private var machines: MachineNames { MachineNames(client.configuration) }
-    private var subject: String { hasService ? "the service" : "the leadership" }
+    private var subject: String { setup?.subject ?? "the leadership" }
 
     private func name(of id: NodeID) -> String { machines.namesJoinedByAnd([id]) }
     private func trial(on id: NodeID) -> Trial { trials[id] ?? .fails(reason: "it was not tried") }
@@ -159,9 +162,20 @@ extension Rehearsal {
     var warning: String {
         let plan =
             "This moves \(subject) to \(machines.namesJoinedByAnd(targets)), and back to \(name(of: home))."
-        guard hasService else { return plan }
-        return
-            "\(plan)\nEach move interrupts the service, and real clients reach each machine's data."
+        guard let setup else { return plan }
+        let cost = setup == .address ? "breaks open connections" : "interrupts the service"
+        return "\(plan)\nEach move \(cost), and real clients reach each machine's data."
+    }
+
+    /// The lines below the table that say how far a success goes, if only the address moves.
+    private var limitLines: [String] {
+        guard setup == .address else { return [] }
+        let test = hasAddressCheck ? "and passes its health check" : "as there is no health check"
+        return [
+            "",
+            "This tests only that a machine takes the address, \(test). "
+                + "raftctl does not connect to that address, so also try it from a client.",
+        ]
     }
 
     private var transferHomeCommand: String {
@@ -191,9 +205,11 @@ extension Rehearsal {
                 [.init(name(of: id)), .init("no", .bad), .init(reason.printable)]
             }
         }
-        let columns = ["MACHINE", "WORKS", "DETAILS"].map { (title: $0, isNumber: false) }
+        let width = context.console.width
+        let result = setup == .address && width != nil ? "PASSED" : "WORKS"
+        let columns = ["MACHINE", result, "DETAILS"].map { (title: $0, isNumber: false) }
         return Table(columns: columns, rows: rows)
-            .lines(context.console.paint, width: context.console.width)
+            .lines(context.console.paint, width: width) + limitLines.wrapped(to: width)
     }
 
     var json: String {

@@ -47,8 +47,10 @@ struct ExtendableDeadline {
         guard let leader = view.leaderReport, let command = leader.command,
             extendingStates.contains(command.state), command.health.blocker != .stuck
         else { return }
+        let name = view.machines.namesJoinedByAnd([leader.id])
         let message =
-            "the service is \(command.state.rawValue) on \(view.machines.namesJoinedByAnd([leader.id]))"
+            command.state == .stopping
+            ? view.setup.stopping(on: name) : view.setup.starting(on: name)
         if command.timeInState >= .seconds(2), printedMessages.insert(message).inserted {
             context.console.printNotice("waiting: \(message)")
         }

@@ -95,6 +95,9 @@ extension Raftctl {
             floatingIPs, holdsFloatingIPs
               In command, with --floating-ip: the addresses as text, and whether this machine has
               them.
+            addressOnly, check
+              In command, if only the address moves: true, and the state of this machine's health
+              check if it runs one: pending, passing, failing, or off during a pause.
             unfit
               In command, with --floating-ip: true if the peer does not lead because it lacks the
               interface, network or carrier for the addresses.
@@ -168,7 +171,7 @@ extension Raftctl {
               is unknown, and noServiceBeforeMilliseconds is the gap without the service, if it is
               known. If a gap is only a bound, nobodyBeforeIs or noServiceBeforeIs says atMost or
               atLeast. gaveWay means that the previous leader could not reach a majority in time.
-              In that case, or if the service or its guard failed before, why has a sentence about
+              In that case, or if the reason for a hand-over is known, why has a sentence about
               it. gaps lists the gaps under this leader, each with since, milliseconds, isOver, why
               and cause (failed, lease, stopped, lostGuard or systemdSilent). fromFailedCheck means
               that the gap without the service counts from the first of the failed health checks

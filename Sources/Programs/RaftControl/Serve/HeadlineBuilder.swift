@@ -56,7 +56,8 @@ struct HeadlineBuilder {
         }
         headline.machineStatuses = view.peers.map { peer in
             let cell = verdict.statusCell(of: peer)
-            let address = peer.report?.command?.heldAddresses.map { " at \($0)" } ?? ""
+            let link = peer.report?.command?.isAddressOnly == true ? ", holds" : " at"
+            let address = peer.report?.command?.heldAddresses.map { "\(link) \($0)" } ?? ""
             return .init(
                 machine: machines.name(of: peer.id), text: cell.text + address,
                 tone: displayedTone(cell.colour))
@@ -85,28 +86,42 @@ struct HeadlineBuilder {
         let stateStart = leader.command.map { EventTime($0.timeInState, before: now) }
         var headline = StatusHeadline(
             text: "\(machines.sentenceInitialName(of: leader.id)) leads", tone: verdict.colour.tone)
-        if verdict.leaderServiceStatus == .failing {
+        let setup = verdict.view.setup
+        if setup == .address, leader.command?.problem == .failsRepeatedly {
+            headline.text = "\(service) is unstable: \(verdict.view.addressesAre) on \(machine)"
+        } else if verdict.leaderServiceStatus == .failing, setup == .address {
+            let failing = verdict.view.ids { $0.command?.isServerFailing == true }
+            headline = outageHeadline(
+                verdict,
+                failing.contains(leader.id)
+                    ? "the health check fails on \(machines.namesJoinedByAnd(failing))"
+                    : "\(machine) cannot keep the address")
+        } else if verdict.leaderServiceStatus == .failing {
             headline.text =
                 "\(service) on \(machine) \(leader.command?.problemPredicate ?? "fails")"
         } else if verdict.leaderServiceStatus == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
             headline.since = stateStart
         } else if isInNormalFailover(verdict, at: now) {
-            headline.text = "\(service) moves to \(machine)"
+            headline.text = "\(setup == .address ? "The address" : service) moves to \(machine)"
         } else if verdict.leaderServiceStatus == .stopped {
+            let omission = "leads, and does not \(setup == .address ? setup.keep : "run it")"
             headline = outageHeadline(
-                verdict,
-                "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
+                verdict, "\(machine) \(leader.isPaused ? "is paused" : omission)")
         } else {
             lastSeen = EventTime(now)
             headline.since = stateStart
-            if stateStart != nil {
+            if setup == .address {
+                let health = leader.command?.check == .passing ? ", healthy since {since}" : ""
+                headline.text = "\(service): \(verdict.view.addressesAre) on \(machine)\(health)"
+            } else if stateStart != nil {
                 headline.text =
                     "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"
             }
         }
+        let isServing = setup == .service && verdict.leaderServiceStatus == .running
         headline.details = [
-            leader.command?.heldAddresses.map { "clients reach it at \($0)" },
+            isServing ? leader.command?.heldAddresses.map { "clients reach it at \($0)" } : nil,
             verdict.redundancySummary,
             verdict.view.store.flatMap { $0.revision > .zero ? "the store has \($0.text)" : nil },
         ].compactMap(\.self)

@@ -5,6 +5,7 @@ internal import RaftConfiguration
 internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 internal import RaftWire
 
 /// Catches the signals that would terminate `raftctl init`, so that the command can undo its
@@ -12,7 +13,11 @@ internal import RaftWire
 final class InterruptionMonitor {
     private let signals: SignalPipe
 
-    init() throws { signals = try SignalPipe([.interrupt, .terminate, .hangUp]) }
+    init() throws {
+        signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        signals.acknowledgeInterrupt(
+            with: "\nraftctl: interrupted; init will undo its changes when its current step ends\n")
+    }
 
     /// Throws an error if SIGINT, SIGTERM or SIGHUP has arrived.
     func throwIfInterrupted() throws {
@@ -37,9 +42,13 @@ extension CommandContext {
         ).withFreshDeadline
         context.configurationPath = installation.paths.clusterFile
         let client = try context.makeClient()
-        let goal = options.check == nil ? "start" : "start and pass its health check"
+        let subject = service.kind == .address ? "this machine" : "the service"
+        let firstStep = service.kind == .address ? service.kind.take : "start"
+        let goal = options.check == nil ? firstStep : "\(firstStep) and pass its health check"
+        let advice =
+            service.adviceForMissingServer(cluster: installation.paths.name).map { ". \($0)" } ?? ""
         if !service.raftdArguments.isEmpty {
-            console.printNotice("waiting for the service to \(goal)")
+            console.printNotice("waiting for \(subject) to \(goal)")
         }
         var start = FirstStartStatus.pending
         var report: StateReport?
@@ -67,7 +76,8 @@ extension CommandContext {
                 "journalctl --sync; journalctl -o cat -u \(installation.paths.peerUnit) -S @\(startSeconds)"
             let pattern = "the check of .*(, once| in a row).*"
             let line = try? runInShell("\(log) | tac | grep -Eom 1 '\(pattern)'")
-            throw CommandError(line ?? "the service \(reason); see journalctl -e")
+            throw CommandError(
+                line.map { $0 + advice } ?? "\(service.kind.subject) \(reason); see journalctl -e")
         }
         guard start == .pending else { return }
         console.printNotice("the time is up after \(context.timeout.inWords)")
@@ -79,8 +89,8 @@ extension CommandContext {
             let failure = try installation.runHealthCheck(
                 of: service, id: id, in: context.loadConfiguration(), report)
         {
-            throw CommandError("the health check \(failure)")
+            throw CommandError("the health check \(failure)\(advice)")
         }
-        throw CommandError("the service did not \(goal); see journalctl -e")
+        throw CommandError("\(subject) did not \(goal); see journalctl -e")
     }
 }

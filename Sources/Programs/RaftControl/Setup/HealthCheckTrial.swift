@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import RaftJSON
 internal import RaftResources
+internal import RaftVerdict
 
 extension Flag {
     static let untriedCheck = Flag(
@@ -87,16 +88,31 @@ struct HealthCheckTrial {
     ///
     /// `failure` completes a sentence that begins with "the new health check", such as "fails with
     /// status 7: connection refused".
-    static func failedTrialError(_ failure: String, remedy: String) -> CommandError {
-        CommandError(
+    static func failedTrialError(
+        _ failure: String, remedy: String, ifTooEarly advice: String? = nil
+    ) -> CommandError {
+        let waiver =
+            "If it cannot pass yet, for example because it is for the next version, add "
+            + Flag.untriedCheck.name
+        return CommandError(
             "nothing was changed on this machine, because the new health check \(failure). "
-                + "\(remedy). If it cannot pass yet, for example because it is for the next "
-                + "version, add \(Flag.untriedCheck.name)"
-        )
+                + "\(remedy). \(advice ?? waiver)")
     }
 
     /// The advice that `raftctl update` prints if it cannot test a new health check on this machine.
     static let adviceForDeferredTrial =
         "The leader's join tries the check if it can. If it refuses the check, the commands below "
         + "stop there. Then restart nothing, and run update here again with a corrected check."
+}
+
+extension ServiceDefinition {
+    /// Returns the advice of `init` after a failed check, if only the address moves.
+    ///
+    /// `--untried-check` would not help, because `init` still waits for the check to pass.
+    func adviceForMissingServer(cluster: String) -> String? {
+        guard kind == .address, let check = options.check else { return nil }
+        return "If your server cannot run before the address exists, run init without "
+            + "--check-command and --check-on. Once the server runs on every machine, run: "
+            + "raftctl update \(cluster) --check-command \(check.shellQuoted)"
+    }
 }

@@ -21,6 +21,7 @@ struct InitRequest {
     let file: ClusterConfiguration
 
     private var machines: [PeerAddress] { file.peers.map(\.address) }
+    private var subject: String { service.kind == .address ? "The address" : "The service" }
     private var timing: Timing { file.timing }
 
     init(_ arguments: ParsedArguments) throws {
@@ -69,7 +70,7 @@ struct InitRequest {
     /// stays here.
     func preferredMachineNotice(ownID own: NodeID) -> String? {
         file.peers.first { $0.priority > 1 && $0.id != own }.map {
-            "The service moves to \($0.address.host) about 30 s after that machine has joined."
+            "\(subject) moves to \($0.address.host) about 30 s after that machine has joined."
         }
     }
 
@@ -101,10 +102,12 @@ struct InitRequest {
     /// It gives two durations: how long the leader may freeze before the service is restarted, and
     /// how long a failover takes after a power cut.
     var timingSummary: String {
+        let survives = service.kind == .address ? "stays in place during" : "survives"
+        let harm = service.kind == .address ? "move the address" : "restart the service"
         let pause =
             timing.survivableOutage > .zero
-            ? "The service survives a stall of \(timing.survivableOutage.inWords)"
-            : "Even a short stall can restart the service"
+            ? "\(subject) \(survives) a stall of \(timing.survivableOutage.inWords)"
+            : "Even a short stall can \(harm)"
         let canMove = machines.count >= 3 && file.peers.count { $0.priority != 0 } >= 2
         return "\(pause); \(canMove ? "it moves" : "with more machines, it would move") about "
             + "\(timing.electionTimeout.lowerBound.inWords) after a power cut."

@@ -144,7 +144,7 @@ struct InstalledClusterState {
 
     /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
     /// may run.
-    func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool) -> String? {
+    func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool, hasUnits: Bool) -> String? {
         guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
         guard currentMembers(consulting: view) == [owner] else {
             return
@@ -152,7 +152,9 @@ struct InstalledClusterState {
                 + "update \(name) with the machines that stay, and the commands that it prints. Then run "
                 + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
                 + "If the others have left already, run raftctl leave \(name), move \(paths.dataDirectory) "
-                + "elsewhere, run this again, and enable the unit on one machine"
+                + "elsewhere, "
+                + (hasUnits
+                    ? "run this again, and enable the unit on one machine" : "and run this again")
         }
         guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
         else { return nil }

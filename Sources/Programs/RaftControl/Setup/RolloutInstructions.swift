@@ -29,6 +29,15 @@ struct RolloutInstructions {
     /// The arguments with which `update` restores the earlier settings, quoted for a shell.
     var revertingArguments: [String] = []
 
+    /// Whether the update adds a unit to a cluster in which only the address moved.
+    ///
+    /// `revertingArguments` would then leave that unit gated and disabled on every machine.
+    var takesOverServer = false
+
+    /// The manual's procedure that lets a unit run on every machine again.
+    static let wayBackToAddress =
+        "\"Go back to moving only the address\" in the manual (Changes.md)"
+
     /// The warnings about machines that do not answer, and about a service that goes untried.
     var warnings: [String] {
         var lines = plan.silentMembers.map {
@@ -94,8 +103,10 @@ struct RolloutInstructions {
     private var remarks: [String] {
         var lines: [String] = []
         for case .transfer(let id) in plan.steps {
+            let event =
+                plan.view.setup == .address ? "the address will arrive" : "the service will start"
             lines.append(
-                "\(host(of: id)) is preferred, so the service will start twice: on another machine, "
+                "\(host(of: id)) is preferred, so \(event) twice: on another machine, "
                     + "and then on \(host(of: id)) again.")
         }
         if !drainedPeers.isEmpty {
@@ -104,7 +115,9 @@ struct RolloutInstructions {
             )
         }
         let restartsPeer = plan.steps.contains { if case .restart = $0 { true } else { false } }
-        if restartsPeer, !revertingArguments.isEmpty {
+        if takesOverServer {
+            lines.append("To go back, follow \(Self.wayBackToAddress).")
+        } else if restartsPeer, !revertingArguments.isEmpty {
             lines.append(
                 "To go back, run this and the commands that it prints: raftctl update \(name) "
                     + revertingArguments.joined(separator: " "))

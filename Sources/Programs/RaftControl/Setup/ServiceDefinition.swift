@@ -3,6 +3,7 @@ internal import RaftCommandLine
 internal import RaftGuard
 internal import RaftJSON
 internal import RaftResources
+internal import RaftVerdict
 
 /// The service that the leader runs, expressed as the `raftd` arguments that define it.
 ///
@@ -155,6 +156,10 @@ struct ServiceDefinition: Equatable {
         let named = options.addresses.first { $0.isMentioned(in: check) }
         return "Only the leader runs the health check (--check-on leader)"
             + (named.map { ", because it names \($0.host)." } ?? ".")
+    }
+
+    var kind: SetupKind {
+        SetupKind(isAddressOnly: !options.runsProgram && !options.addresses.isEmpty)
     }
 
     /// Whether the peer must run as root, which it needs in order to start and kill systemd units.

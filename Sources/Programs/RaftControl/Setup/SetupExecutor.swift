@@ -3,6 +3,7 @@ internal import RaftClient
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 
 extension Flag {
     static let dryRun = Flag(
@@ -89,8 +90,9 @@ struct SetupExecutor {
         case .undoInit(let kept):
             guard installation.installedState.hasUnfinishedInit else { return error }
             console.printNotice("\(error)")
-            console.printNotice("undoing init, which waits for the service")
             let facts = try installation.readMachineFacts(cluster: paths.name)
+            let waits = facts.configuredService?.kind != .address
+            console.printNotice("undoing init\(waits ? ", which waits for the service" : "")")
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
                 "this machine is as it was; you can run init again", status: ExitStatus(error))
@@ -170,7 +172,7 @@ struct SetupExecutor {
             try context.awaitService(
                 service, units: units, of: id, installation, interruptionMonitor)
         case .confirmUndoIsAllowed:
-            try context.checkUndoIsAllowed(installation.installedState, view)
+            try context.checkUndoIsAllowed(on: installation, view)
         case .commit: break
         case .announce(let sentence): console.printNotice(sentence)
         case .refuse(let reason): throw CommandError(reason)

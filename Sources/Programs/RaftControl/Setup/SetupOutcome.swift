@@ -45,6 +45,11 @@ struct SetupOutcome {
     /// because the running peer may still need them.
     var formerGates: [String] = []
 
+    /// The former units of a service that is now only an address with a health check.
+    ///
+    /// That check probably tests them, but their gates keep them from running anywhere.
+    var strandedUnits: [String] = []
+
     /// The service's systemd units that are installed on this machine but must not run, because the
     /// machine is a witness.
     var blockedUnits: [String] = []
@@ -90,7 +95,8 @@ struct SetupOutcome {
 
     /// The warnings that apply even if nothing is changed, so that a dry run prints them too.
     var validationWarnings: [String] {
-        [overrideWarning].compactMap(\.self) + preflightWarnings.map { "Warning: \($0)." }
+        [overrideWarning, strandedUnitsWarning].compactMap(\.self)
+            + preflightWarnings.map { "Warning: \($0)." }
     }
 
     /// The line with which `join` ends if the cluster is ready.
@@ -104,6 +110,14 @@ struct SetupOutcome {
         }
         let blocked = blockedUnits.map { "\($0) is stopped, and cannot start on this witness." }
         return blocked + gates + validationWarnings
+    }
+
+    private var strandedUnitsWarning: String? {
+        guard !strandedUnits.isEmpty else { return nil }
+        return
+            "Warning: once the peers restart, \(strandedUnits.joinedAsList(with: "and")) will run "
+            + "nowhere. For a server that may run on all machines at once, do not run the commands "
+            + "that update prints, but follow \(RolloutInstructions.wayBackToAddress)."
     }
 
     private var overrideWarning: String? {

@@ -152,6 +152,8 @@ extension CommandReport {
             json.write(addresses, "floatingIPs")
             json.write(holdsAddresses, "holdsFloatingIPs")
         }
+        if isAddressOnly { json.write(true, "addressOnly") }
+        if let check { json.write(check.rawValue, "check") }
         if let failing { json.write(failing.rawValue, "failing") }
         if hasStrayAddress { json.write(true, "strayFloatingIP") }
         if isUnfit { json.write(true, "unfit") }

@@ -16,24 +16,47 @@ extension ClusterView {
         // The last column shows the election causes, and is only needed if they differ between
         // peers.
         let verdict = verdict
-        let columns = StateTableColumn.allColumns(verdict).dropLast(
+        let columns = StateTableColumn.allColumns(verdict, isTerminal: width != nil).dropLast(
             electionCauses.count > 1 ? 0 : 1
         )
         .filter {
             column in
             column.hasValue.map { reports.contains(where: $0) } ?? true
         }
-        let table = Table(
+        var table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.stateTableRow(columns, verdict) })
+        table.removeColumns(unremarkableColumns, toFit: width)
         // Only `raftctl history` can distinguish a hand-over after a failure from any other
         // hand-over.
+        let history = text(of: .raftctl("history"))
         let hint =
-            verdict.worstFinding(among: [.failedBefore]) == nil
-            ? "" : "; \(text(of: .raftctl("history"))) has the failures"
+            if verdict.worstFinding(among: [.failedBefore]) != nil {
+                "; \(history) has the failures"
+            } else if setup == .address,
+                electionCauses == [ElectionCause.leadershipTransfer.rawValue]
+            {
+                "; to see why, run \(history)"
+            } else {
+                ""
+            }
         let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(to: width)
+    }
+
+    /// The groups of columns that show nothing unusual, beginning with the least useful.
+    private var unremarkableColumns: [[String]] {
+        func title(_ title: String, ifAllHaveSame value: (StateReport) -> some Hashable) -> [String]
+        {
+            reports.map(value).distinct.count == 1 ? [title] : []
+        }
+        let key = title("KEY", ifAllHaveSame: \.key)
+        guard leaderReport != nil else { return [key] }
+        return [
+            key + ["VOTE"],
+            title("LEADER", ifAllHaveSame: \.trustedLeader),
+        ]
     }
 }
 
@@ -48,8 +71,9 @@ private struct StateTableColumn: Sendable {
     var hasValue: (@Sendable (StateReport) -> Bool)?
     let cell: @Sendable (StateReport) -> Table.Cell
 
-    static func allColumns(_ verdict: Verdict) -> [Self] {
-        [
+    static func allColumns(_ verdict: Verdict, isTerminal: Bool) -> [Self] {
+        let serviceTitle = isTerminal && verdict.view.setup == .address ? "HEALTH" : "COMMAND"
+        return [
             Self(title: "ROLE") { peer in
                 verdict.problemCell(of: peer.id).map {
                     .init("\(peer.role.rawValue), \($0.text)", $0.colour)
@@ -77,7 +101,7 @@ private struct StateTableColumn: Sendable {
             Self(title: "FLOATING IP", hasValue: { $0.command?.addresses != nil }) {
                 "\($0.command?.heldAddresses ?? "-")"
             },
-            Self(title: "COMMAND", hasValue: { $0.command != nil }) {
+            Self(title: serviceTitle, hasValue: { $0.command != nil }) {
                 .init(verdict.commandColumnText(of: $0), verdict.activityCell(of: $0).colour)
             },
             Self(title: "WHY") { "\($0.causeDescription ?? "")" },
@@ -103,6 +127,7 @@ extension Verdict {
     /// It omits the details of a failure if a finding below the table already gives them.
     fileprivate func commandColumnText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
+        guard !command.isAddressOnly else { return activityCell(of: peer).text }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
         if codes.contains(.cleanupFailed) { command.cleanupFailure = nil }
         let findingHasDetails = codes.contains {

@@ -122,13 +122,17 @@ extension Verdict {
         let failure = worstFindingCell(about: peer.id) {
             if case .failure(let text) = $0 { text } else { nil }
         }
-        if let failure { return failure }
+        if let failure {
+            return peer.command?.isServerFailing == true
+                ? .init("check fails", failure.colour) : failure
+        }
         if peer.priority == 0 { return .init("witness", .faint) }
         let absence = worstFinding(
             among: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)
         let usualColour: Colour = peer.id == view.leaderReport?.id ? .good : .faint
         let colour = absence?.severity.colour ?? usualColour
         guard let command = peer.command else { return .init(peer.role.rawValue, colour) }
+        if command.isAddressOnly { return .init(command.check?.label ?? "not checked", colour) }
         let isIdle = command.state == .idle || command.state == .backingOff
         let idleText = command.waitingStandby?.rawValue ?? "idle"
         return .init(isIdle ? idleText : command.state.rawValue, colour)
@@ -145,5 +149,16 @@ extension Verdict {
         return .init(
             "\(activity.text), \(condition.text)", activity.colour == .bad ? .bad : condition.colour
         )
+    }
+}
+
+extension CommandReport.CheckState {
+    fileprivate var label: String {
+        switch self {
+        case .pending: "not checked yet"
+        case .passing: "check passes"
+        case .failing: "check fails"
+        case .off: "check is off"
+        }
     }
 }

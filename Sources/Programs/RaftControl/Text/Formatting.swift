@@ -32,7 +32,12 @@ extension LeaderTimeline {
                 currentServiceDowntime(at: now)
             ]
         if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.outagesWithinTenure.isEmpty) {
-            table.removeColumn(at: numbers.count)
+            table.removeColumns(["SERVICE GAP"])
+            if tenures.allSatisfy({ $0.gap == nil }) {
+                table.removeColumns([["GAP BEFORE"]], toFit: width)
+            }
+        } else if leaderlessSince == nil {
+            table.removeColumns([["LED FOR", "GAP BEFORE"]], toFit: width)
         }
         return table.lines(paint, width: width)
     }
@@ -63,8 +68,8 @@ extension LeaderTimeline {
             json.write(tenure.cause, "cause")
             if tenure.hasLeaderGivenWay { json.write(true, "gaveWay") }
             json.write(tenure.reportingPeers.map(\.number), "rememberedBy")
-            if let failure = tenure.previousLeaderFailureMessage(MachineNames(configuration)) {
-                json.write(failure, "why")
+            if let reason = tenure.explanation(MachineNames(configuration)) {
+                json.write(reason, "why")
             }
             guard !tenure.outagesWithinTenure.isEmpty else { return }
             json.writeList(of: tenure.outagesWithinTenure, "gaps") {
@@ -80,12 +85,15 @@ extension LeaderTimeline.Tenure {
         (until ?? EventTime(now)) - since
     }
 
-    /// Returns a message saying that the previous leader's service, guard or links failed.
-    ///
-    /// The result is `nil` if none of them was the reason for the change of leader.
-    fileprivate func previousLeaderFailureMessage(_ machines: MachineNames) -> String? {
+    /// Explains the gap before this tenure, or returns `nil` if only the election's cause is known.
+    fileprivate func explanation(_ machines: MachineNames) -> String? {
         if hasLeaderGivenWay { return LeaseRelease.explanation }
-        return failedLeader.map { "\($0.cause.inWords) on \(machines.name(of: $0.id))" }
+        let handOver = precedingHandOver?.description(machines)
+        guard let failure = outages.first(where: continuesEarlierOutage)?.causeInWords else {
+            return handOver
+        }
+        let election = handOver ?? cause?.leaderChangeCauseDescription ?? "the leader changed"
+        return "\(election); then \(failure) on \(machines.name(of: leadership.leader))"
     }
 
     /// Returns the table row for this tenure, followed by a row for each restart of the service
@@ -100,33 +108,23 @@ extension LeaderTimeline.Tenure {
         let name = machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader)
         let fromCheck = "; the gap counts from the first failed check"
         let reason =
-            previousLeaderFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""
+            explanation(machines) ?? cause?.leaderChangeCauseDescription ?? ""
         let downtime = downtimeBeforeServiceStart(at: now)
+        let isStillDown = until == nil && openOutage.map(continuesEarlierOutage) == true
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(leadershipDuration(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
             .init(downtime, serviceBound),
-            .init(reason + (isServiceEndFailedCheck && downtime != nil ? fromCheck : "")),
+            .init(
+                reason + (isServiceEndFailedCheck && downtime != nil ? fromCheck : "")
+                    + (isStillDown ? "; it is still down" : "")),
         ]
         return outagesWithinTenure.reduce(into: [first]) { rows, gap in
             let why =
-                (gap.cause?.inWords ?? "") + (gap.isFromFailedCheck ? fromCheck : "")
+                (gap.causeInWords ?? "") + (gap.isFromFailedCheck ? fromCheck : "")
                 + (gap.until == nil ? "; it is still down" : "")
             let length = Table.Cell(gap.length(at: now).inWords)
             rows.append(["\(clock(gap.since))", "\(term)", "\(name)", "", "", length, "\(why)"])
-        }
-    }
-}
-
-extension ServiceDowntime.Cause {
-    /// A human-readable description of why the service was down.
-    var inWords: String {
-        switch self {
-        case .failed: "the service failed"
-        case .lease: "a lapsed lease ended the service"
-        case .stopped: "raftd stopped the service"
-        case .lostGuard: "raftd's guard process was killed"
-        case .systemdSilent: "systemd did not answer"
         }
     }
 }

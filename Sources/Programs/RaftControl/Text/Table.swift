@@ -20,9 +20,40 @@ struct Table {
     var columns: [(title: String, isNumber: Bool)]
     var rows: [[Cell]]
 
-    mutating func removeColumn(at index: Int) {
-        columns.remove(at: index)
-        for row in rows.indices { rows[row].remove(at: index) }
+    /// Removes the columns with these titles, but keeps any note that runs across them.
+    mutating func removeColumns(_ titles: [String]) {
+        for index in columns.indices.reversed() where titles.contains(columns[index].title) {
+            for row in rows.indices where rows[row].count == columns.count {
+                rows[row].remove(at: index)
+            }
+            columns.remove(at: index)
+        }
+    }
+
+    /// Removes one group of columns after the other, until `width` no longer splits the table.
+    mutating func removeColumns(_ groups: [[String]], toFit width: Int?) {
+        for titles in groups where layout(for: width).count < columns.count {
+            removeColumns(titles)
+        }
+    }
+
+    /// Returns the widths of the leading columns that fit, of which the last may have to wrap.
+    private func layout(for width: Int?) -> [Int] {
+        let widths = naturalWidths
+        func rightEdge(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
+        guard let width,
+            let edge = columns.indices.dropFirst().first(where: { rightEdge(of: $0) > width })
+        else { return widths }
+        let room = width - rightEdge(of: edge - 1) - 2
+        let wrapsEdge = edge == 1 || room >= Self.narrowestWrappedColumn
+        return widths[..<edge] + (wrapsEdge ? [room] : [])
+    }
+
+    private var naturalWidths: [Int] {
+        columns.indices.map { column in
+            rows.compactMap { $0.cellWidth(inColumn: column, columnCount: columns.count) }
+                .reduce(columns[column].title.count, max)
+        }
     }
 
     /// Renders the table as lines without trailing spaces, beginning with the column titles.
@@ -31,17 +62,11 @@ struct Table {
     /// The columns to its right move to a second table below, which repeats the leftmost column.
     func lines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
-        var widths = columns.indices.map { column in
-            all.compactMap { $0.cellWidth(inColumn: column, columnCount: columns.count) }.max() ?? 0
-        }
-        func rightEdge(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
-        guard let width,
-            let edge = columns.indices.dropFirst().first(where: { rightEdge(of: $0) > width })
-        else { return all.map { renderRow($0, widths, paint) } }
-        let room = width - rightEdge(of: edge - 1) - 2
-        let wrapsEdge = edge == 1 || room >= Self.narrowestWrappedColumn
-        let count = wrapsEdge ? edge + 1 : edge
-        if wrapsEdge { widths[edge] = room }
+        let widths = layout(for: width)
+        guard widths != naturalWidths else { return all.map { renderRow($0, widths, paint) } }
+        let count = widths.count
+        let room = widths[count - 1]
+        let wrapsEdge = room < naturalWidths[count - 1]
         let upper = all.flatMap { row -> [[Cell]] in
             guard wrapsEdge, row.count == columns.count else { return [Array(row.prefix(count))] }
             return row.prefix(count).wrappingLastCell(to: room)

@@ -14,8 +14,7 @@ extension ClusterView {
         ]
         let anywhere = parts.joined().filter { $0.severity == .outage }
         let onLeaders = reports.filter(\.isLeader).flatMap { leader in
-            // Health checks do not run while a peer is paused, so an unchecked service may well be
-            // working.
+            // A pause can turn the health check off, so an unchecked service may well be working.
             let service = serviceProblems(onLeader: leader).filter {
                 $0.code != .unchecked || !leader.isPaused
             }

@@ -39,7 +39,7 @@ extension Finding.Code {
 
     /// A follower declines to lead, because its machine cannot use the floating IP addresses.
     package static let networkUnfit = Finding.Code(
-        "networkUnfit", .warning, label: .failure("cannot start")
+        "networkUnfit", .warning, label: .failure("cannot lead")
     ) {
         Sentence(
             "\($0.names) cannot lead, because \($0.detail)",

@@ -63,8 +63,9 @@ extension Finding.Code {
         })
     ) {
         let timeout = $0.view.reports.compactMap(\.command?.suggestedElectionTimeout).max()
+        let effect = $0.setup == .address ? "removed the address from" : "stopped the service on"
         return Sentence(
-            "an expired lease has stopped the service on \($0.names) \($0.detail) within an hour",
+            "an expired lease has \(effect) \($0.names) \($0.detail) within an hour",
             remedy: $0.electionTimeoutAdvice(timeout)
                 ?? "find out why \($0.isLoopback ? "a peer" : "the network or a machine") was silent"
         )

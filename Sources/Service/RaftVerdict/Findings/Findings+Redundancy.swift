@@ -73,10 +73,11 @@ extension Finding.Code {
 extension Wording {
     fileprivate var drainedSentence: Sentence {
         let commands = view.undrainCommands(for: peers)
+        let condition = setup == .address ? "your server works" : "it can run"
         return Sentence(
             "\(names) \(are) drained",
             remedy: verdict.leaderServiceStatus == .failing
-                ? "the service is down, so if it can run there, run \(commands)"
+                ? "the service is down, so if \(condition) there, run \(commands)"
                 : "when the work there is done, run \(commands)")
     }
 }

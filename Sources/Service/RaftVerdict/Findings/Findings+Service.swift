@@ -10,8 +10,8 @@ extension Finding.Code {
         "leaderLacksCommand", .outage
     ) {
         Sentence(
-            "\($0.names) \($0.have) no command, so the service runs nowhere",
-            remedy: giveSameCommand)
+            "\($0.names) \($0.have) no \($0.missingOption), so \($0.setup == .address ? "the address is" : "the service runs") nowhere",
+            remedy: $0.giveSameOption)
     }
 
     /// A follower that may lead has no service configured, although other peers do.
@@ -20,7 +20,8 @@ extension Finding.Code {
     package static let commandMissing = Finding.Code("commandMissing", .fault, holdsRollout: false)
     {
         Sentence(
-            "\($0.names) \($0.have) no command, and cannot run the service", remedy: giveSameCommand
+            "\($0.names) \($0.have) no \($0.missingOption), and cannot \($0.setup.keep)",
+            remedy: $0.giveSameOption
         )
     }
 
@@ -28,7 +29,7 @@ extension Finding.Code {
     package static let serviceFails = Finding.Code(
         "serviceFails", .outage, causes: [.onSamePeers(.systemdSilent)], label: .failure("failing")
     ) {
-        $0.lostGuardSentence ?? $0.unitFailureSentence
+        $0.addressFailureSentence ?? $0.lostGuardSentence ?? $0.unitFailureSentence
             ?? Sentence(
                 "the service on \($0.names) \($0.detail)",
                 remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
@@ -53,15 +54,17 @@ extension Finding.Code {
         ]
     ) {
         Sentence(
-            "the service \($0.detail) on \($0.names) at present",
+            $0.setup == .address
+                ? "\($0.names) leads, but does not hold the address at present"
+                : "the service \($0.detail) on \($0.names) at present",
             remedy: "if that lasts, \($0.seeLog)")
     }
 
     /// The service runs on the leader, but has not passed its health check yet.
     package static let unchecked = Finding.Code(
         "unchecked", .warning, holdsRollout: true, causes: [.onSamePeers(.paused)]
-    ) { _ in
-        Sentence("the service has not passed its health check yet", remedy: "wait")
+    ) {
+        Sentence("\($0.setup.program) has not passed its health check yet", remedy: "wait")
     }
 
     /// The service runs on the only member, which cannot know whether it is in a crash loop.
@@ -96,8 +99,7 @@ extension Finding.Code {
         detection: .peers { $0.isPaused }
     ) {
         Sentence(
-            "\($0.names) \($0.are) paused"
-                + ($0.finding.severity == .outage ? ", and the service does not run" : ""),
+            "\($0.names) \($0.are) paused\($0.effectOfPause)",
             remedy: "when the work is done, run \(.raftctl("resume", on: .mentioned)) there")
     }
 
@@ -128,18 +130,49 @@ extension Finding.Code {
             "\($0.names) \($0.have) CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease",
             remedy: "add CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet=")
     }
-
-    private static let giveSameCommand: Remedy = "give raftd the same command there, or priority 0"
 }
 
 extension Wording {
+    fileprivate var missingOption: String { setup == .address ? "--floating-ip" : "command" }
+
+    fileprivate var giveSameOption: Remedy {
+        "give raftd the same \(missingOption) there, or priority 0"
+    }
+
+    fileprivate var effectOfPause: String {
+        guard setup == .address else {
+            return finding.severity == .outage ? ", and the service does not run" : ""
+        }
+        if finding.severity == .outage { return ", and does not hold the address" }
+        return switch command?.check {
+        case nil: ""
+        case .off: ", and nothing is being checked there"
+        case .pending, .passing, .failing: ", so a failing check does not move the address"
+        }
+    }
+
+    /// The message for a leader that moves only the address, or `nil` in any other setup.
+    fileprivate var addressFailureSentence: Sentence? {
+        guard let command, command.isAddressOnly else { return nil }
+        if command.check == .off, command.problem == .failsCheck {
+            return Sentence(
+                "the health check failed on \(names) before the pause\(errors(\.reason))",
+                remedy: "once your server works, run \(.raftctl("resume", on: .mentioned)) there")
+        }
+        if command.isServerFailing { return failingServerSentence }
+        let event =
+            command.problem == .failsRepeatedly
+            ? "has only just taken the address after several failures" : "cannot keep the address"
+        return Sentence(
+            "\(names) \(event)\(errors(\.lastFailure))",
+            remedy: command.isProblemLostGuard ? findGuardKiller : seeLog)
+    }
+
     /// The message for a leader whose guard has died, or `nil` if the service has another problem.
     ///
     /// A lost guard does not move the service, so the operator may have to.
     fileprivate var lostGuardSentence: Sentence? {
-        guard peers.first.flatMap(view.report(of:))?.command?.isProblemLostGuard == true else {
-            return nil
-        }
+        guard command?.isProblemLostGuard == true else { return nil }
         return Sentence(
             "the service on \(names) \(detail)",
             remedy:
@@ -150,11 +183,9 @@ extension Wording {
     ///
     /// The unit's own journal explains such a failure better than that of `raftd`.
     fileprivate var unitFailureSentence: Sentence? {
-        guard let command = peers.first.flatMap(view.report(of:))?.command,
-            let failure = command.unitFailureInWords
-        else { return nil }
+        guard let command, let failure = command.unitFailureInWords else { return nil }
         return Sentence(
             "\(command.unit?.printable ?? "the service") on \(names) \(failure.description)",
-            remedy: "to see why, run \(.journal(of: failure.unit)) there")
+            remedy: "to see why, run \(.journal(of: [failure.unit])) there")
     }
 }

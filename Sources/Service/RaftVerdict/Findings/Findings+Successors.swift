@@ -11,10 +11,10 @@ extension Finding.Code {
         let failure = $0.haveLostGuards ? Wording.guardWasKilled : "it fails"
         return $0.detail.isEmpty
             ? Sentence(
-                "no other peer can start the service, because \(failure) on \($0.names)",
+                "no other peer can \($0.setup.take), because \(failure) on \($0.names)\($0.lastFailures)",
                 remedy: $0.fixAndRehearse)
             : Sentence(
-                "no other peer can start the service (\($0.detail))", remedy: $0.fixAndTransfer)
+                "no other peer can \($0.setup.take) (\($0.detail))", remedy: $0.fixAndTransfer)
     }
 
     /// A follower reports that it cannot start the service.
@@ -23,7 +23,7 @@ extension Finding.Code {
         causes: [.onSamePeers(.noSuccessor, .standbysFail, .systemdSilent)],
         label: .failure("cannot start")
     ) {
-        Sentence("\($0.names) cannot start the service (\($0.detail))", remedy: $0.fixAndTransfer)
+        Sentence("\($0.names) cannot \($0.setup.take) (\($0.detail))", remedy: $0.fixAndTransfer)
     }
 
     /// The service failed on a follower when it last ran there.
@@ -32,7 +32,7 @@ extension Finding.Code {
     package static let failedBefore = Finding.Code(
         "failedBefore", .warning, causes: [.onSamePeers(.noSuccessor)], label: .failure("failed")
     ) {
-        Sentence($0.earlierFailure, remedy: $0.fixAndRehearse)
+        Sentence($0.earlierFailure + $0.lastFailures, remedy: $0.fixAndRehearse)
     }
 
     /// A follower lacks something that a unit needs, but the start might still provide it.
@@ -49,18 +49,14 @@ extension Finding.Code {
     /// The health check fails on a follower.
     package static let checkFails = Finding.Code(
         "checkFails", .warning, label: .failure("failing")
-    ) {
-        Sentence(
-            "the health check fails on \($0.names)",
-            remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
-    }
+    ) { $0.failingServerSentence }
 
     /// The service fails on the leader, and a follower that might work has poor links.
     package static let passedOverForLinks = Finding.Code(
         "passedOverForLinks", .warning
     ) {
         Sentence(
-            "the service does not move to \($0.names), whose links are too slow or lossy for a lease",
+            "\($0.setup.subject) does not move to \($0.names), whose links are too slow or lossy for a lease",
             remedy: "repair the network there, or try it anyway with \($0.transfer)")
     }
 
@@ -69,7 +65,7 @@ extension Finding.Code {
         "passedOverForRestart", .warning
     ) {
         Sentence(
-            "the service does not move to \($0.names), because --on-exit restart keeps it where it fails",
+            "\($0.setup.subject) does not move to \($0.names), because --on-exit restart keeps it where it fails",
             remedy: "move it with \($0.transfer), or change to --on-exit resign")
     }
 
@@ -106,31 +102,34 @@ extension Wording {
         .raftctl("transfer", "--to", peers.first.map(view.machines.argument) ?? "MACHINE")
     }
 
-    fileprivate static let guardWasKilled = "raftd's guard process was killed"
+    static let guardWasKilled = "raftd's guard process was killed"
 
     /// Whether the last run on each of the finding's machines ended because the guard died.
     fileprivate var haveLostGuards: Bool {
         peers.allSatisfy { view.report(of: $0)?.command?.hasLostGuard == true }
     }
 
+    fileprivate var lastFailures: String { haveLostGuards ? "" : errors(\.lastFailure) }
+
     /// What has happened when the service last ran on the finding's machines.
     fileprivate var earlierFailure: String {
         guard finding.severity >= .fault else {
-            let failure = haveLostGuards ? Self.guardWasKilled : "it failed"
-            return "\(names) \(have) not run the service since \(failure) there"
+            let ownFailure = setup == .address ? "a failure" : "it failed"
+            let failure = haveLostGuards ? Self.guardWasKilled : ownFailure
+            let work = setup == .address ? "held the address" : "run the service"
+            return "\(names) \(have) not \(work) since \(failure) there"
         }
-        let failure =
-            haveLostGuards
-            ? "\(Self.guardWasKilled) on \(names) when the service last ran there"
-            : "the service failed on \(names) when it last ran there"
-        return "no other machine can take over, because \(failure)"
+        let failure = haveLostGuards ? Self.guardWasKilled : "\(setup.program) failed"
+        let lastRun = haveLostGuards ? "the service last ran" : "it last ran"
+        let time = setup == .address ? "the address was last" : lastRun
+        return "no other machine can take over, because \(failure) on \(names) when \(time) there"
     }
 
     fileprivate var fixAndRehearse: Remedy {
         let rehearse = AdvisedCommand.raftctl(["rehearse"] + peers.map(view.machines.argument))
         if haveLostGuards { return "\(findGuardKiller), and then run \(rehearse)" }
         return addingCheckTimeoutAdvice(
-            to: "fix the error in the journal there, and then test the fix with \(rehearse)")
+            to: "\(seeLog), fix the error, and then test the fix with \(rehearse)")
     }
 
     /// The advice for a machine that is known to be unable to start the service, which a rehearsal

@@ -22,7 +22,7 @@ package struct MoveNarrator {
     }
 
     private static func describeStep(of move: ServiceMove, _ view: ClusterView) -> String? {
-        let subject = view.serviceName == nil ? "the leadership" : "the service"
+        let subject = view.serviceName == nil ? "the leadership" : view.setup.subject
         if case .returning(_, let origin) = move.phase {
             return "moving \(subject) back to \(view.machines.namesJoinedByAnd([origin]))"
         }
@@ -32,17 +32,19 @@ package struct MoveNarrator {
         case .checking: return "waiting for a machine that is ready to take over"
         case .requesting where !move.goal.accepts(leader.id): return "asking \(name) to hand over"
         case .handingOver where leader.command?.state == .stopping:
-            return "the service is stopping on \(name)"
+            return view.setup.stopping(on: name)
         case .proving where view.leaderServiceProblem == nil:
-            return "the service runs on \(name); waiting to see that it stays up"
+            let goal = view.setup == .address ? "stays there" : "stays up"
+            return "\(view.setup.isOn) \(name); waiting to see that it \(goal)"
         case .proving where leader.command?.health.isProven == false:
             let isStarting = [.idle, .starting, .running].contains(leader.command?.state)
-            return isStarting ? "the service is starting on \(name)" : nil
+            return isStarting ? view.setup.starting(on: name) : nil
         case .monitoring where leader.command?.state == .failingCheck:
             return "the health check is failing on \(name)"
         case .monitoring(leader.id) where view.provenLeader != nil:
+            let state = view.setup == .address ? view.setup.isOn : "\(subject) is proven on"
             return move.monitoringTime.map {
-                "\(subject) is proven on \(name); watching it for \($0.inWords)"
+                "\(state) \(name); watching it for \($0.inWords)"
             }
         default: return nil
         }
@@ -53,7 +55,14 @@ extension FailedRun {
     /// Returns a sentence such as "the service on db2 failed its check".
     package func sentence(in view: ClusterView) -> String {
         let name = view.machines.namesJoinedByAnd([peer])
-        guard let report else { return "the service on \(name) failed" }
+        guard let report else { return "\(view.setup.program) on \(name) failed" }
+        if report.isAddressOnly {
+            let event =
+                report.isServerFailing
+                ? "the health check failed on \(name)" : "\(name) could not keep the address"
+            return event + (report.lastFailure.map { " (\($0.printable))" } ?? "")
+                + report.checkTimeoutNote
+        }
         let problem: String? =
             switch report.state {
             case .backingOff, .cannotStart, .failingCheck: report.problemDescription

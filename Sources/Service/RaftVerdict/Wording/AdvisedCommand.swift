@@ -48,8 +48,8 @@ package struct AdvisedCommand: Hashable, Sendable {
         Self(program: .script(path), arguments: arguments)
     }
 
-    static func journal(of unit: String) -> Self {
-        Self(program: .journalctl, arguments: ["-u", unit], machine: .mentioned)
+    static func journal(of units: [String]) -> Self {
+        Self(program: .journalctl, arguments: units.flatMap { ["-u", $0] }, machine: .mentioned)
     }
 
     static let kernelLog = Self(program: .journalctl, arguments: ["-k"], machine: .mentioned)

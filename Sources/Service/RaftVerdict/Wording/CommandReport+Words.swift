@@ -28,6 +28,13 @@ extension CommandReport {
         problemDescription.map { problem == .obstructed ? "does not run, because \($0)" : $0 }
     }
 
+    /// The cause of the last failure without any advice, or `nil` if the peer no longer reports it.
+    var lastFailure: String? {
+        guard problem != nil else { return nil }
+        if isAddressOnly, isProblemLostGuard { return Wording.guardWasKilled }
+        return isAddressOnly ? reason : unitFailureInWords?.description ?? problemDescription
+    }
+
     /// Advice in parentheses to append to a failure, which is empty unless the check has timed out.
     package var checkTimeoutNote: String {
         hasCheckTimedOut ? " (\(Self.checkTimeoutAdvice))" : ""

@@ -50,7 +50,9 @@ package struct MachineNames {
         if hasSharedHosts { return "peer \(id) (\(address))" }
         guard address.isName else { return "\(address.host) (peer \(id))" }
         let known = resolvedAddresses.indices.contains(index) ? resolvedAddresses[index] : nil
-        return known.map { "\(address.host) (\($0))" } ?? address.host
+        // Debian resolves a machine's own name to 127.0.1.1, which identifies no machine.
+        guard let known, !known.hasPrefix("127."), known != "::1" else { return address.host }
+        return "\(address.host) (\(known))"
     }
 
     /// Lists the peers' machines with the given conjunction, as in `db-1, db-2 or db-3`.

@@ -48,6 +48,14 @@ struct Wording {
     var detail: String { finding.detail.printable }
     var fileName: String { view.fileName.printable }
 
+    /// What the finding's first peer reports about the service.
+    var command: CommandReport? { peers.first.flatMap(view.report(of:))?.command }
+
+    /// That peer's setup, which can differ from the leader's while an update is under way.
+    var setup: SetupKind {
+        command.map { SetupKind(isAddressOnly: $0.isAddressOnly) } ?? view.setup
+    }
+
     /// The finding's machines, such as `db1 and db3`.
     var names: String { view.machines.namesJoinedByAnd(peers) }
 
@@ -62,8 +70,29 @@ struct Wording {
     var isLoopback: Bool { view.machines.areLoopback(view.peers.map(\.id)) }
 
     var seeLog: Remedy {
-        guard let script = view.script else { return "see the journal there" }
-        return "see \(.script(script, "logs"))"
+        if let script = view.script { return "see \(.script(script, "logs"))" }
+        guard view.isInstalled else { return "see the log of raftd there" }
+        let units = peers.compactMap { view.report(of: $0)?.command?.unit?.printable }.distinct
+        return "run \(.journal(of: units + ["raftd@\(view.cluster)"])) there"
+    }
+
+    /// Returns the errors that the finding's peers report, in parentheses, or an empty string.
+    ///
+    /// The machines are named only if their errors differ.
+    func errors(_ error: (CommandReport) -> String?) -> String {
+        let errors = peers.map { view.report(of: $0)?.command.flatMap(error)?.printable }
+        guard errors.distinct.count > 1 else { return errors.first?.map { " (\($0))" } ?? "" }
+        let named = zip(peers, errors).compactMap { id, error in
+            error.map { "\(view.machines.namesJoinedByAnd([id])): \($0)" }
+        }
+        return " (\(named.joined(separator: "; ")))"
+    }
+
+    /// The message for machines whose own server fails the check, which `raftd` never restarts.
+    var failingServerSentence: Sentence {
+        Sentence(
+            "the health check fails on \(names)\(errors(\.reason))",
+            remedy: addingCheckTimeoutAdvice(to: "start or repair your server there"))
     }
 
     /// The first step after the guard process has died on the finding's machines.

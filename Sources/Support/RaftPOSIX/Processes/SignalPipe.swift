@@ -21,6 +21,16 @@ private func recordSignal(_ number: CInt) {
     errno = savedErrno
 }
 
+/// The text that `acknowledgeSignal` prints, which is set before that handler is installed.
+nonisolated(unsafe) private var acknowledgement: StaticString = ""
+
+private func acknowledgeSignal(_ number: CInt) {
+    let savedErrno = errno
+    _ = unsafe write(STDERR_FILENO, acknowledgement.utf8Start, acknowledgement.utf8CodeUnitCount)
+    errno = savedErrno
+    recordSignal(number)
+}
+
 /// Turns signals into a readable descriptor, so that an event loop can wait for them with ``Poll``
 /// (the self-pipe trick).
 ///
@@ -64,6 +74,12 @@ package struct SignalPipe: ~Copyable {
         self.writer = writer
         for signal in watched { setHandler(for: signal, to: recordSignal) }
         unblock(watched)
+    }
+
+    /// Prints a text on standard error as soon as SIGINT arrives, even during a blocking call.
+    package borrowing func acknowledgeInterrupt(with text: StaticString) {
+        unsafe acknowledgement = text
+        setHandler(for: .interrupt, to: acknowledgeSignal)
     }
 
     /// Consumes one pending signal and returns it, or returns `nil` if no signal is pending.

@@ -58,7 +58,12 @@ extension SetupOutcome {
         differences += facts.accessResets(for: setup).map(\.explanation)
         isChanged = !differences.isEmpty || !facts.hasInstalled(setup)
         isOverridden = after.configuredService != setup.service
-        if old?.service.options.units != setup.files.service.options.units {
+        let service = setup.files.service
+        if service.kind == .address, service.options.check != nil {
+            // After a repeated update, only the running peer still has the units.
+            let units = [old?.service, facts.peer?.service].flatMap { $0?.options.units ?? [] }
+            strandedUnits = units.map(\.description).distinct
+        } else if old?.service.options.units != service.options.units {
             formerGates = facts.obsoleteGateDropInPaths(after: setup)
         }
         preflightWarnings = setup.warnings

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftCommandLine
 internal import RaftResources
+internal import RaftVerdict
 
 /// One action in the plan of a setup command, which `SetupExecutor` performs or `--dry-run` prints.
 enum SetupStep: Equatable {
@@ -110,7 +111,7 @@ enum SetupStep: Equatable {
             case .deleteData: "delete the new data in \(paths.dataDirectory)"
             case .awaitService(let service, _, _):
                 service.raftdArguments.isEmpty
-                    ? nil : "start the service: \(service.shellArguments.joined(separator: " "))"
+                    ? nil : "\(service.kind.take): \(service.shellArguments.joined(separator: " "))"
             case .announceStop(let units):
                 "stop \(units.joinedAsList(with: "and")) as the peer starts"
             case .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse: nil
