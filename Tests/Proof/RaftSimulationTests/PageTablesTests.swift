@@ -68,6 +68,7 @@ struct PageTablesTests {
         "every entry in the web page's lookup tables has an explanation and refers to a known rule",
         arguments: [
             "KINDS", "STEPS", "WORLD_WORDS", "REASONS", "CAUSES", "DATAGRAMS", "COMMAND_NEWS",
+            "ADDRESS_NEWS",
         ])
     func rules(_ table: String) {
         let rules = script.keys(of: "RULES")

@@ -51,6 +51,17 @@ class Page:
         self.browser.call("Page.removeScriptToEvaluateOnNewDocument", identifier=self.script)
 
 
+def draws_an_address_only_while_its_server_works(page):
+    def report(state, result):
+        command = (f"{{ state: '{state}', check: '{result}', since: 0, pid: null, addressOnly: true,"
+                   " floatingIPs: '10.0.1.99', holdsFloatingIPs: true }")
+        return f"send('state', peersLed(1, 1, 3, {{ 1: {{ command: {command} }} }})); pass(10);"
+    page.open(report("running", "passing") + report("failing-check", "failing") + report("running", "passing"))
+    spans = page.get("player.drawing.services.map(({ from, to }) => [from, to].map((time) => Math.round(time / 1e6)))")
+    check(spans == [[0, 10], [20, 30]], f"the bars: {spans}")
+    page.holds("written(/ 10.0.1.99 on /).length && !written(/token/).length", "a bar names the address")
+
+
 def follows_until_somebody_moves(page):
     """The right edge is the present and moves; whatever one does leaves it, and a button and keys return."""
     page.open(A_FAILOVER)
@@ -895,7 +906,7 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          draws_an_outage_once_if_its_red_headline_ends_late, draws_an_outage_once_if_the_servers_clock_is_set,
          shows_the_latest_figure_of_an_outage,
          gives_the_figures_of_the_peers, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
-         calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
+         draws_an_address_only_while_its_server_works, calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
          breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,
          shows_only_what_matters_from_afar, shows_the_command, says_where_the_service_runs,
          ends_a_leadership_by_what_is_seen, notices_silence, leaves_a_gap_after_quiet,

@@ -74,8 +74,9 @@ class Lanes extends Axis {
       const left = Math.max(from, this.plot.left) + 6 * unit;
       const name = recording.nameOf(recording.peers[peer]);
       const font = { size: 11.5, weight: "600" };
-      const fitting = (room) => [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `token ${term}`, `${term}`]
-        .find((some) => this.textWidth(some, 11.5, "600") < room);
+      const labels = event.after.address ? [`up, with ${event.after.address} on ${name}`, `up on ${name}`, name]
+        : [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `token ${term}`, `${term}`];
+      const fitting = (room) => labels.find((some) => this.textWidth(some, 11.5, "600") < room);
       const words = fitting(Math.min(this.x(service.known), this.edge) - left - 4 * unit);
       // In a story, there is room for the name of a service that has just begun beside the cursor.
       const aside = !words && service.from <= this.cursor.time && service.known > service.from && to >= this.edge && fitting(this.plot.right - this.edge - 8 * unit);

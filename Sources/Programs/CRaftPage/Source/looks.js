@@ -79,13 +79,13 @@ function gapWords(milliseconds, bound) {
 /** In these states there is a process of the guarded command. */
 const RUNS = new Set(["running", "stopping", "failing-check"]);
 
-/** The runs of the service, one after the other. A frozen process is in doubt. */
+/** The runs of the service, one after the other. A frozen process is in doubt. An address alone is no service. */
 function servicesOf(recording) {
-  const runs = holdersOf(recording, ({ command, since, process, pid }, at) => (
-    RUNS.has(command) && [since ?? at, Infinity, process === "paused" ? at : Infinity, pid]));
+  const runs = holdersOf(recording, ({ command, since, process, pid, check }, at) => (
+    (check ? command === "running" : RUNS.has(command)) && [since ?? at, Infinity, process === "paused" ? at : Infinity, pid]));
   runs.forEach((run, place) => {
     const last = runs[place - 1];
-    run.isRestart = last?.peer === run.peer && last.term === run.term && (
+    run.isRestart = !run.event.after.check && last?.peer === run.peer && last.term === run.term && (
       last.pid !== run.pid || run.event.because === "command" && !RUNS.has(run.event.before.command));
   });
   return runs;

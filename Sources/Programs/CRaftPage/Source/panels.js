@@ -95,7 +95,8 @@ class WhyPanel {
   /** The state before and after, part by part; what stayed as it was stands behind a fold. */
   changes(event) {
     const changed = new Set(changesOf(event).map((change) => change.name));
-    const names = Object.keys(STATE_NAMES).filter((name) => name in event.after && !this.recording.untold.has(name));
+    const names = Object.keys(STATE_NAMES).filter((name) => name in event.after && !this.recording.untold.has(name))
+      .filter((name) => name !== "command" || !event.after.check);
     const table = (some) => element("table", { class: "changes" },
       element("thead", {}, element("tr", {}, ...["", "before", "after"].map((words) =>
         element("th", { scope: "col" }, words)))),
@@ -247,7 +248,8 @@ const ON_CARDS = {
   term: () => true, vote: () => true, leader: () => true, commit: () => true, last: (state) => state.last,
   timer: (state) => state.timer !== null, votes: (state) => state.votes,
   health: (state) => state.health !== "off", lease: (state) => state.lease || state.followers.length,
-  followers: (state) => state.followers.length, command: (state) => state.command, store: (state) => state.store, mayVote: (state) => !state.mayVote,
+  followers: (state) => state.followers.length, command: (state) => state.command && !state.check, store: (state) => state.store, mayVote: (state) => !state.mayVote,
+  address: (state) => state.address, check: (state) => state.check,
 };
 
 class StateCard {

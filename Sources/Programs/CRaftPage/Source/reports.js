@@ -10,7 +10,8 @@ function eventOf(peer, place, before, now, leaderships, nameOf) {
     const wasAway = before.process === "away";
     if (wasAway && before.reason === reason) return undefined;
     const text = `${wasAway ? "still " : ""}cannot be reached${reason ? `: ${reason}` : ""}`;
-    return { peer: place, because: "unreachable", text, state: { reason, ...(before.command && { command: null }) } };
+    const unknown = { ...(before.command && { command: null }), ...(before.check && { address: null, check: null }) };
+    return { peer: place, because: "unreachable", text, state: { reason, ...unknown } };
   }
   const state = reportedState(peer, before, now);
   const changed = Object.keys(state).filter((name) => JSON.stringify(state[name]) !== JSON.stringify(before[name]));
@@ -51,6 +52,9 @@ function reportedState(peer, before, now) {
     lease: peer.holdsLease ? before.lease ?? [now, null] : null,
     ...(peer.command && {
       command, pid,
+      ...(peer.command.addressOnly && {
+        address: peer.command.holdsFloatingIPs ? peer.command.floatingIPs : null, check: peer.command.check ?? "none",
+      }),
       // A service ends before the lease does. A peer that says otherwise was frozen, and has not noticed yet.
       since: !peer.holdsLease ? Infinity : before.since < Infinity && isSameRun ? before.since : now - peer.command.since * 1000,
     }),

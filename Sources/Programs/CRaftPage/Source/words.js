@@ -59,6 +59,7 @@ const RULES = {
   trial: "Testing: A simulated run",
   challenge: "WireProtocol: Sessions",
   staleToken: "Service: Use the fencing token",
+  ownServer: "Service: A server on every machine",
 };
 
 /** For what a peer says of itself: a mark, the rule that it follows, and what it means. */
@@ -259,6 +260,15 @@ const COMMAND_NEWS = {
   "failing-check": { rule: "oneCommand", text: "has a command that fails its check", mark: "no", what: "Its command runs, and the check of its health says that it does not work." },
 };
 
+/** The same for a peer that moves only an address. */
+const ADDRESS_NEWS = {
+  taken: { rule: "lease", text: "takes the floating address", mark: "start", what: "It holds the lease, so it adds the address to its machine." },
+  released: { rule: "lease", text: "gives up the floating address", what: "It has removed the address from its machine." },
+  passing: { rule: "ownServer", text: "passes its health check", mark: "yes", what: "The health check says that the server on its machine works." },
+  failing: { rule: "ownServer", text: "fails its health check", mark: "no", what: "The health check says that the server on its machine does not work." },
+  off: { rule: "ownServer", text: "is not being checked", what: "A pause has turned its health check off." },
+};
+
 const RESTARTED = { rule: "oneCommand", text: "has restarted its command", mark: "start", isTold: true, what: "Its command ended and was started again between two answers: it has another process id." };
 const LATE_LEADER = { rule: "higherTerm", isTold: true, what: "It was frozen or cut off while the others elected a new leader. It steps down as soon as it hears of the later term." };
 
@@ -269,7 +279,9 @@ function reportedNews({ before, after, isLate }) {
   if (after.lease && !before.lease) return { text: "holds the lease", rule: "lease", isTold: true };
   if (before.lease && !after.lease) return { text: "holds the lease no longer", rule: "lease", isTold: true };
   if (!wasSeen) return STEPS.reported;
-  const isOther = after.command !== before.command && after.command in COMMAND_NEWS;
+  if (after.check && after.address !== before.address) return { ...ADDRESS_NEWS[after.address ? "taken" : "released"], isTold: true };
+  if (after.check !== before.check && after.check in ADDRESS_NEWS) return { ...ADDRESS_NEWS[after.check], isTold: true };
+  const isOther = !after.check && after.command !== before.command && after.command in COMMAND_NEWS;
   if (isOther) return { ...COMMAND_NEWS[after.command], isTold: true };
   if (after.command === "running" && before.pid && after.pid !== before.pid) return RESTARTED;
   if (after.mayVote && !before.mayVote) return { text: "may vote", rule: "rightToVote" };
@@ -516,6 +528,7 @@ const STATE_NAMES = {
   process: "process", role: "role", term: "currentTerm", vote: "votedFor", leader: "leader",
   member: "member", mayVote: "may vote", commit: "commitIndex", last: "last log entry", log: "log[]", votes: "votes", timer: "election timer",
   health: "leader's health", followers: "next, match", lease: "lease", command: "command", store: "store",
+  address: "floating address", check: "health check",
 };
 
 /** A part of a state, in words. */
