@@ -52,13 +52,14 @@ class Page:
 
 
 def draws_an_address_only_while_its_server_works(page):
-    def report(state, result):
+    def report(state, result, seconds):
         command = (f"{{ state: '{state}', check: '{result}', since: 0, pid: null, addressOnly: true,"
                    " floatingIPs: '10.0.1.99', holdsFloatingIPs: true }")
-        return f"send('state', peersLed(1, 1, 3, {{ 1: {{ command: {command} }} }})); pass(10);"
-    page.open(report("running", "passing") + report("failing-check", "failing") + report("running", "passing"))
+        return f"send('state', peersLed(1, 1, 3, {{ 1: {{ command: {command} }} }})); pass({seconds});"
+    page.open(report("running", "passing", 5) + report("failing-check", "failing", 5)
+              + report("running", "passing", 30))
     spans = page.get("player.drawing.services.map(({ from, to }) => [from, to].map((time) => Math.round(time / 1e6)))")
-    check(spans == [[0, 10], [20, 30]], f"the bars: {spans}")
+    check(spans == [[0, 5], [10, 40]], f"the bars: {spans}")
     page.holds("written(/ 10.0.1.99 on /).length && !written(/token/).length", "a bar names the address")
 
 
