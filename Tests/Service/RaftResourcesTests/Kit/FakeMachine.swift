@@ -67,20 +67,20 @@ struct FakeMachine {
     /// Makes this process an ordinary user's, for good.
     func dropRoot() throws { try Self.check("setuid", setuid(65_534)) }
 
-    /// Replaces the processes of the unit `app` with these, each of which is a child of the one
-    /// before it.
+    /// Replaces the processes of a unit with these, each of which is a child of the one before it.
     ///
     /// A name such as `server@user.slice` puts a process into another control group.
-    func run(_ names: [String]) throws {
-        var members: [String: String] = [Self.group: ""]
-        for (id, entry) in zip(Self.firstProcess..., names) {
+    func run(_ names: [String], in unit: String = "app", from first: UInt64 = firstProcess) throws {
+        let ownGroup = "system.slice/\(unit).service"
+        var members: [String: String] = ["/sys/fs/cgroup/\(ownGroup)": ""]
+        for (id, entry) in zip(first..., names) {
             let parts = entry.split(separator: "@").map(String.init)
-            let group = parts.dropFirst().first ?? "system.slice/app.service"
+            let group = parts.dropFirst().first ?? ownGroup
             let listed = parts[0] == Self.nameless ? "\(ProcessID.current)" : "\(id)"
             members["/sys/fs/cgroup/\(group)", default: ""] += "\(listed)\n"
             guard parts[0] != Self.vanished else { continue }
             let state = parts[0] == Self.zombie ? "Z" : "S"
-            let isLast = id + 1 == Self.firstProcess + UInt64(names.count)
+            let isLast = id + 1 == first + UInt64(names.count)
             try write("/proc/\(id)/comm", "\(parts[0])\n")
             try write("/proc/\(id)/stat", "\(id) (name) \(state) \(id - 1)\n")
             try write("/proc/\(id)/cgroup", "0::/\(group)\n")

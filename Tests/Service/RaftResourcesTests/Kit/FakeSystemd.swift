@@ -20,6 +20,9 @@ final class FakeSystemd: Sendable {
 
         /// The calls that would have changed something, such as `StopUnit app.service replace`.
         var orders: [String] = []
+
+        /// All calls, including the queries.
+        var calls: [BusMessage] = []
         fileprivate var client: CInt = -1
     }
 
@@ -76,6 +79,7 @@ final class FakeSystemd: Sendable {
 
 extension FakeSystemd.State {
     fileprivate mutating func reply(to call: BusMessage) -> [UInt8] {
+        calls.append(call)
         guard errors[call.member] == nil, let value = result(of: call) else {
             return MessageWriter.message(.error, .text(errors[call.member] ?? "Unknown property"))
         }

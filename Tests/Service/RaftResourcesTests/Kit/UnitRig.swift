@@ -46,14 +46,7 @@ struct UnitRig {
     /// Sends a request to systemd, and returns the events that its answer causes.
     @discardableResult
     func ask(_ request: UnitRequest) throws -> [UnitEvent] {
-        let limit = Instant.now + .seconds(15)
-        var events = driver.perform(.sendRequest(request))
-        while events.isEmpty, let descriptor = driver.descriptor {
-            guard Instant.now < limit else { throw ResourceError("\(request) got no answer") }
-            _ = try Poll.wait(for: [descriptor], until: limit)
-            events = driver.receiveEvents()
-        }
-        return events
+        try driver.ask(request)
     }
 
     @discardableResult
@@ -70,5 +63,19 @@ struct UnitRig {
         try change(Self.inactive, processes: [])
         try status(.stop(resets: false))
         return driver.perform(.kill)
+    }
+}
+
+extension UnitDriver {
+    /// Sends a request to systemd, and waits for the events that its answer causes.
+    func ask(_ request: UnitRequest) throws -> [UnitEvent] {
+        let limit = Instant.now + .seconds(15)
+        var events = perform(.sendRequest(request))
+        while events.isEmpty, let descriptor {
+            guard Instant.now < limit else { throw ResourceError("\(request) got no answer") }
+            _ = try Poll.wait(for: [descriptor], until: limit)
+            events = receiveEvents()
+        }
+        return events
     }
 }
