@@ -83,7 +83,9 @@ struct BusTests {
         for (state, subState, settings, change) in cases {
             var expected = UnitStatus("app.service", .active)
             change(&expected)
-            let status = UnitStatus(try unitName("app"), ["", "", "", state, subState]) {
+            let status = UnitStatus(
+                try unitName("app"), SystemdUnitState(state.text, subState.text)
+            ) {
                 settings[$0] ?? []
             }
             #expect(status == expected)

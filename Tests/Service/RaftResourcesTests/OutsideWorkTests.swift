@@ -1,3 +1,4 @@
+import RaftGuard
 import RaftPOSIX
 import Testing
 
@@ -21,41 +22,20 @@ struct OutsideWorkTests {
         for (names, isAlone) in cases { #expect(ContainerClient.isAlone(among: names) == isAlone) }
     }
 
-    @Test("after a kill, only a completed ExecStop= shows that outside work has ended")
-    func afterKill() {
+    @Test("the worst outcome among the ExecStop= commands counts")
+    func stopCommands() {
         let unfinished = stopCommand(code: 0)
-        let cases: [(isSpared: Bool, replies: [BusValue], mayRemain: Bool)] = [
-            (false, [.list([])], true), (true, [.list([])], true),
-            (false, [unfinished], true), (true, [unfinished], false),
-            (false, [stopCommand(code: 1), unfinished], false),
-            (false, [stopCommand(code: 2, status: 9)], true),
-            (true, [stopCommand(code: 1, status: 1), unfinished], true),
-            (true, [[stopCommand(code: 1, status: 1)[0], unfinished[0]]], true),
-            (false, [stopCommand(code: 1, status: 1, isOptional: true)], false),
-            (false, [stopCommand(code: 2, status: 9, isOptional: true)], true),
+        let failed = stopCommand(code: 1, status: 1)
+        let cases: [(BusValue, UnitStopProgress.Commands)] = [
+            ([], .absent), (unfinished, .unfinished), (stopCommand(code: 1), .completed),
+            (failed, .failed), (stopCommand(code: 2, status: 9), .failed),
+            ([failed[0], unfinished[0]], .failed),
+            ([stopCommand(code: 1)[0], unfinished[0]], .unfinished),
+            (stopCommand(code: 1, status: 1, isOptional: true), .completed),
+            (stopCommand(code: 2, status: 9, isOptional: true), .failed),
         ]
-        for (isSpared, replies, mayRemain) in cases {
-            var evidence = UnitEndEvidence()
-            evidence.mayFinishStopCommands = isSpared
-            evidence.recordKill(foundProcesses: !isSpared)
-            for reply in replies {
-                evidence.recordStatus(isInactive: true, stopCommands: reply, result: "success")
-            }
-            #expect(!evidence.mayHaveLeftWork)
-            evidence.hasWorkOutside = true
-            #expect(evidence.mayHaveLeftWork == mayRemain, "\(isSpared) \(replies)")
-        }
-    }
-
-    @Test("an orderly stop leaves no doubt, unless systemd or the last sweep had to kill")
-    func orderlyStop() {
-        let cases = [("success", false, false), ("timeout", false, true), ("success", true, true)]
-        for (result, foundProcesses, mayRemain) in cases {
-            var evidence = UnitEndEvidence()
-            evidence.hasWorkOutside = true
-            evidence.recordStatus(isInactive: true, stopCommands: .list([]), result: result)
-            evidence.recordKill(foundProcesses: foundProcesses)
-            #expect(evidence.mayHaveLeftWork == mayRemain)
+        for (property, outcome) in cases {
+            #expect(UnitStopProgress.Commands(property) == outcome, "\(property)")
         }
     }
 
@@ -69,13 +49,21 @@ struct OutsideWorkTests {
         }
     }
 
-    @Test("a spared unit has not finished its ExecStop= if systemd's timeout has ended it")
-    func stopTimeout() {
-        var evidence = UnitEndEvidence()
-        evidence.hasWorkOutside = true
-        evidence.mayFinishStopCommands = true
-        evidence.recordStatus(
-            isInactive: true, stopCommands: stopCommand(code: 0), result: "timeout")
-        #expect(evidence.mayHaveLeftWork)
+    @Test("a missing control group is empty, but one that cannot be read is not")
+    func unreadableGroup() throws {
+        try withTemporaryTree(["odd/cgroup.events/file": ""]) { root in
+            let areEmpty = ["missing", "odd"].map { ControlGroup(path: "\(root)/\($0)").isEmpty }
+            #expect(areEmpty == [true, false])
+        }
+    }
+
+    @Test("a control group that has processes is not looked for in other slices")
+    func groupInPlace() throws {
+        let groups = ["a.slice/app.service", "b.slice/app.service"]
+        let files = groups.map { ("\($0)/cgroup.events", "populated 1\n") }
+        try withTemporaryTree(Dictionary(uniqueKeysWithValues: files)) { root in
+            let paths = groups.map { "\(root)/\($0)" }
+            #expect(paths.map { ControlGroup(path: $0).relocated.path } == paths)
+        }
     }
 }

@@ -111,11 +111,11 @@ struct UnitKillTests {
     }
 
     @Test("a unit stays spared while it reloads or stops, but not once it runs something else")
-    func exemptionOverTime() async {
-        await #expect(processExitsWith: .success) { try Self.checkExemptions() }
+    func sparingOverTime() async {
+        await #expect(processExitsWith: .success) { try Self.checkSparing() }
     }
 
-    private static func checkExemptions() throws {
+    private static func checkSparing() throws {
         let cases: [(Settings, [String], isGateShut: Bool, staysSpared: Bool)] = [
             (["ActiveState": "reloading"], ["docker", "sh"], false, true),
             ([:], ["docker", "sh"], false, false),
@@ -155,7 +155,7 @@ struct UnitKillTests {
                 try rig.machine.shell("rm -r /run/raft")
                 let app = try InstalledUnit(unitName("app"))
                 rig.driver = UnitDriver([app], cluster: "web", id: "2")
-                rig.driver.exemptRunningContainerUnitsFromKill()
+                rig.driver.spareRunningContainers()
                 _ = rig.driver.perform(.kill)
                 #expect(rig.wasKilled == (program == "server"))
                 #expect(try rig.finishStop() == [.killed(isEmpty: true)])

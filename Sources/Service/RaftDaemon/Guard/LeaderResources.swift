@@ -51,7 +51,7 @@ package struct LeaderResources {
         guard let units else { return }
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.extendTimeout(grace).text)
-        units.exemptRunningContainerUnitsFromKill()
+        units.spareRunningContainers()
         var controller = UnitController()
         var events = controller.stop().flatMap(units.perform)
         while !controller.isIdle {

@@ -104,13 +104,9 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// The value is `nil` unless all units are active.
     private var mainProcess: UInt32?
-    /// Whether all units that are still running are exempt from the kill.
-    ///
-    /// A unit is exempt if only its `ExecStop=` can end its work.
+    /// Whether all units that are still running are spared from the kill (see ``UnitWork``).
     private(set) var areOnlySparedUnitsLeft = false
-    /// Whether any unit that is still running is exempt from the kill.
-    ///
-    /// A unit is exempt if only its `ExecStop=` can end its work.
+    /// Whether any unit that is still running is spared from the kill (see ``UnitWork``).
     private(set) var hasSparedUnit = false
     /// Whether work outside the units' control groups may have survived the latest kill.
     private(set) var mayHaveLeftWork = false

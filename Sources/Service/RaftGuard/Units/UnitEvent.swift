@@ -16,8 +16,7 @@ package enum UnitAction: Hashable, Sendable {
     ///
     /// The caller replies with ``UnitEvent/killed(isEmpty:mayHaveLeftWork:)``.
     ///
-    /// A unit is spared if it has no process or runs only a container's client. Its work runs
-    /// outside its control group, so only its `ExecStop=` can end that work.
+    /// ``UnitWork`` decides which units are spared.
     case kill
 
     /// Check whether the processes in the units' control groups have changed since systemd's last
@@ -141,7 +140,7 @@ package struct UnitStatus: Hashable, Sendable {
     /// How the last main process ended.
     package var exit = ProcessEnd.status(0)
 
-    /// Whether the unit is exempt from being killed, because only its `ExecStop=` can end its work.
+    /// Whether the unit is spared from the kill, because only its `ExecStop=` can end its work.
     package var isSpared = false
 
     /// The unit's `RestartSec=`.

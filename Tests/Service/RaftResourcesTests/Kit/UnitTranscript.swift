@@ -121,7 +121,7 @@ private struct Stage {
             let installed = try names.map { try InstalledUnit(unitName($0)) }
             systemd.state.calls = []
             driver = UnitDriver(installed, cluster: "web", id: "2")
-            driver.exemptRunningContainerUnitsFromKill()
+            driver.spareRunningContainers()
         }
         return []
     }

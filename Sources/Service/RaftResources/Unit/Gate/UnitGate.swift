@@ -1,3 +1,5 @@
+internal import RaftGuard
+
 /// The name of a systemd service, including the suffix `.service`.
 package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     package let description: String
@@ -57,33 +59,18 @@ package struct UnitGate: Hashable, Sendable {
     /// The file is written just before the unit starts, and removed when the unit has ended.
     var environmentPath: String { "\(directory)/\(unit.description.escapedForPath).env" }
 
-    /// The path of the marker file that exempts the unit from being killed.
-    ///
-    /// A unit is exempt if it is active without a process, or runs only a container's client.
-    /// Only `ExecStop=` can end the work of such a unit, so the file remains until the unit has stopped.
-    ///
-    /// The file name ends in `.exited` because the drop-ins of earlier releases look for that name.
-    var doNotKillMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
-
-    /// The path of the marker file that says that the unit had work outside its control group when
-    /// its stop began.
-    ///
-    /// A kill destroys the signs of such work, so the guard and `raftd` share what they have seen.
-    var outsideWorkMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).outside" }
-
-    /// The path of the marker file that says that the running unit may have work outside its
-    /// control group.
-    ///
-    /// If the guard dies while systemd is silent, `raftd` has no other way to know that.
-    var unconfinedMarkerPath: String {
-        "\(directory)/\(unit.description.escapedForPath).unconfined"
+    /// Returns the path of one of the unit's marker files.
+    func path(of marker: UnitMarker) -> String {
+        let name = unit.description.escapedForPath
+        return switch marker {
+        // The drop-ins of earlier releases look for this name.
+        case .spared: "\(directory)/\(name).exited"
+        case .outsideWork: "\(directory)/\(name).outside"
+        case .unconfined: "\(directory)/\(name).unconfined"
+        // This file has to outlive `directory`, which systemd removes when `raftd` crashes.
+        case .daemon: "/run/raft/.\(name).daemon"
+        }
     }
-
-    /// The path of the marker file that says that the unit has started a daemon, and has not been
-    /// stopped in order since.
-    ///
-    /// It lies outside `directory`, which systemd removes when `raftd` crashes.
-    var daemonMarkerPath: String { "/run/raft/.\(unit.description.escapedForPath).daemon" }
 
     /// The shell script that tests for the gate file in the drop-in's second `ExecCondition=`.
     ///
@@ -146,7 +133,7 @@ package struct UnitGate: Hashable, Sendable {
         let script =
             #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
             + #"systemctl stop --no-block -- "$$0"; "#
-            + #"[ -e \#(doNotKillMarkerPath) ] || systemctl kill --signal=KILL -- "$$0""#
+            + #"[ -e \#(path(of: .spared)) ] || systemctl kill --signal=KILL -- "$$0""#
         return "ExecStopPost=-+/bin/sh -c '\(script)' \(name)"
     }
 }

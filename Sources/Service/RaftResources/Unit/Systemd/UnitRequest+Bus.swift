@@ -1,11 +1,11 @@
 internal import RaftGuard
 
-// Translates the guard's requests into calls to systemd, and systemd's replies into statuses.
+// Translates the guard's requests into calls to systemd.
 
 extension UnitRequest {
     /// Returns the calls whose replies are needed before the units may be started.
     static func callsBeforeStart(of units: [UnitName]) -> [BusCall] {
-        FailedSockets(units: units).queries + calls(toRead: OutsideWorkWatch.properties, of: units)
+        FailedSockets(units: units).queries + calls(toRead: UnitTraits.properties, of: units)
     }
 
     private static func calls(toRead properties: [String], of units: [UnitName]) -> [BusCall] {
@@ -33,7 +33,7 @@ extension UnitRequest {
                 + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
                 + callsToReadProperties(["RestartForceExitStatus", "RuntimeMaxUSec"])
                 + callsToReadProperties(UnitObservation.properties)
-                + callsToReadProperties(OutsideWorkWatch.properties)
+                + callsToReadProperties(UnitTraits.properties)
         case .stop(let resets):
             return units.map { .managerMethodCall("StopUnit", "\($0)", "replace") }
                 + callsToReadProperties(["ControlGroup"])
@@ -47,35 +47,5 @@ extension UnitRequest {
                 + callsToReadProperties(["ExecStop", "Result"])
                 + (resets ? reset : [])
         }
-    }
-}
-
-extension UnitStatus {
-    /// Creates a status from an entry in systemd's reply to `ListUnitsByNames` and from the unit's
-    /// properties.
-    init(_ unit: UnitName, _ entry: BusValue, property: (String) -> BusValue) {
-        let state: UnitRunState =
-            switch entry[3].text {
-            case "inactive", "failed": .inactive
-            case "active", "reloading", "refreshing": .active
-            case _: entry[4].text == "auto-restart" ? .awaitingRestart : .changing
-            }
-        self.init("\(unit)", state, hasJob: entry[7].number != 0)
-        hasStopJob = entry[8].text == "stop"
-        process = UInt32(truncatingIfNeeded: property("MainPID").number)
-        restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
-        let delay = min(property("RestartUSec").number, UInt64(Int64.max))
-        restartDelay = .microseconds(delay)
-        let afterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
-        let forcesRestarts = property("RestartForceExitStatus").list.contains { !$0.list.isEmpty }
-        restartsOnlyAfterFailure =
-            afterFailure.contains(property("Restart").text) && !forcesRestarts
-        hasRuntimeLimit = ![0, .max].contains(property("RuntimeMaxUSec").number)
-        isForking = property("Type").text == "forking"
-        let result = property("Result").text
-        failure = ["", "success"].contains(result) ? nil : result
-        // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
-        let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
-        exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
     }
 }
