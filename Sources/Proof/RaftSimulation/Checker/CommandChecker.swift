@@ -27,7 +27,7 @@ struct CommandChecker: Sendable {
     private var exemptPeers: Set<Int> = []
 
     /// The lease expiry that each peer has most recently promised to its guard process.
-    private var promisedLeaseEnds: [Int: Instant] = [:]
+    private(set) var promisedLeaseEnds: [Int: Instant] = [:]
 
     /// For each peer, the index of the cluster chain in which it most recently led, where a missing
     /// entry means 0.

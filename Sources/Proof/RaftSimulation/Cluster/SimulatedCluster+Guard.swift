@@ -19,6 +19,7 @@ extension SimulatedCluster {
     mutating func startGuard(of index: Int, cleaningUpAfter term: Term? = nil) {
         guard settings.hasGuards else { return }
         lastSerialNumber += 1
+        peers[index].unit.work.ofGuard = UnitWork()
         peers[index].guardProcess = SimulatedGuard(
             logic: Guard(settings.guardPlan(at: peers[index].fileAtStart.timing)),
             incarnation: lastSerialNumber,

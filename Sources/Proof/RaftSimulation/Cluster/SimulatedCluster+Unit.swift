@@ -10,14 +10,8 @@ extension SimulatedCluster {
     mutating func perform(_ action: UnitAction, at index: Int, byGuard: Bool) -> [UnitEvent] {
         switch action {
         case .openGate(let term): peers[index].unit.gate = term
-        case .shutGate: peers[index].unit.gate = nil
-        case .kill where peers[index].unit.isSpared:
-            peers[index].unit.gate = nil
-            return [.killed(isEmpty: true)]
-        case .kill:
-            let isEmpty = !peers[index].unit.hasProcesses
-            killUnit(at: index)
-            return [.killed(isEmpty: isEmpty)]
+        case .shutGate: peers[index].unit.shutGate(byGuard: byGuard)
+        case .kill: return [killUnitUnlessSpared(at: index, byGuard: byGuard)]
         case .sendRequest(let request):
             let incarnation = peers[index].incarnation
             let guardProcess = peers[index].guardProcess?.incarnation
@@ -34,16 +28,45 @@ extension SimulatedCluster {
                     : current.unit.connections.ofPeer == connection.ofPeer
                 guard isSameProcess, isSameConnection else { return }
                 cluster.sendUnitEvent(
-                    cluster.handleUnitRequest(request, at: index), at: index, toGuard: byGuard)
+                    cluster.answer(request, at: index, toGuard: byGuard), at: index,
+                    toGuard: byGuard)
             }
         case .inspectControlGroups:
-            let unit = peers[index].unit
-            if unit.state == .active, !unit.hasProcesses { return [.changed] }
-        case .searchForWork: return [.searched(mayHaveWork: peers[index].unit.hasProcesses)]
-        case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
-        case .finish: peers[index].unit.connections.ofPeer += 1
+            let unit = watchUnit(at: index, byGuard: byGuard)
+            if unit[byGuard: byGuard].observation?.isOutdated(given: unit) == true {
+                return [.changed]
+            }
+        case .searchForWork:
+            let unit = watchUnit(at: index, byGuard: byGuard)
+            return [.searched(mayHaveWork: unit[byGuard: byGuard].mayHaveWork(given: unit))]
+        case .finish:
+            peers[index].unit.updateWork(byGuard: byGuard) { work, _ in
+                work.finish(isOwnRun: byGuard)
+            }
+            if byGuard {
+                peers[index].unit.connections.ofGuard += 1
+            } else {
+                peers[index].unit.connections.ofPeer += 1
+            }
         }
         return []
+    }
+
+    private mutating func watchUnit(at index: Int, byGuard: Bool) -> SimulatedUnit {
+        peers[index].unit.updateWork(byGuard: byGuard) { $0.watchForWorkOutside(given: $1) }
+        return peers[index].unit
+    }
+
+    private mutating func killUnitUnlessSpared(at index: Int, byGuard: Bool) -> UnitEvent {
+        peers[index].unit.shutGate(byGuard: byGuard)
+        endServiceRun(at: index)
+        let unit = peers[index].unit
+        let foundProcesses = unit.hasProcesses && !unit[byGuard: byGuard].isSpared(given: unit)
+        if foundProcesses { killUnit(at: index) }
+        peers[index].unit[byGuard: byGuard].recordKill(foundProcesses: foundProcesses, given: unit)
+        return .killed(
+            isEmpty: !foundProcesses,
+            mayHaveLeftWork: peers[index].unit[byGuard: byGuard].mayHaveLeftWork)
     }
 
     private mutating func randomSystemdDelay() -> Int64 {
@@ -58,9 +81,17 @@ extension SimulatedCluster {
         }
     }
 
-    /// Handles a request as systemd would, and returns systemd's response.
-    mutating func handleUnitRequest(_ request: UnitRequest, at index: Int) -> UnitEvent {
+    /// Lets systemd handle a request of the guard process or the daemon, and returns its response.
+    private mutating func answer(_ request: UnitRequest, at index: Int, toGuard: Bool) -> UnitEvent
+    {
         if isInjecting(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
+        handleUnitRequest(request, at: index)
+        peers[index].unit.recordReply(to: request, byGuard: toGuard)
+        return .replied([peers[index].unit.status(settings.unitRestart)])
+    }
+
+    /// Starts or stops the unit as systemd would.
+    mutating func handleUnitRequest(_ request: UnitRequest, at index: Int) {
         if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
         case (.start, .inactive): startUnit(at: index)
@@ -68,7 +99,12 @@ extension SimulatedCluster {
             // A unit that ignores SIGTERM ends only when it is killed, at the latest when systemd's
             // own stop timeout expires.
             let ignoresSignal = isInjecting(.commandEnd) && generators.processes.oneIn(4)
-            setUnitState(.changing, at: index) { cluster in
+            peers[index].unit.isStopping = true
+            let stopTime: Duration = peers[index].unit.hasWorkOutside ? .milliseconds(20) : .zero
+            setUnitState(.changing, at: index, for: stopTime) { cluster in
+                if !cluster.peers[index].unit.wasKilled {
+                    cluster.peers[index].unit.hasWorkOutside = false
+                }
                 if !ignoresSignal, !cluster.peers[index].unit.ignoresStop {
                     cluster.endUnitProcesses(at: index)
                 }
@@ -82,7 +118,6 @@ extension SimulatedCluster {
             (.queryStopProgress, _):
             break
         }
-        return .replied([peers[index].unit.status(settings.unitRestart)])
     }
 
     /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's
@@ -118,9 +153,7 @@ extension SimulatedCluster {
         guard let term = peers[index].unit.gate else { return setUnitState(.inactive, at: index) }
         // The simulator counts the unit as having a process from the moment that it passes the
         // gate.
-        peers[index].unit.hasProcesses = true
-        peers[index].unit.process += 1
-        peers[index].unit.exit = .status(0)
+        peers[index].unit.beginRun()
         beginServiceRun(at: index)
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
@@ -177,9 +210,8 @@ extension SimulatedCluster {
     }
 
     private mutating func killUnit(at index: Int) {
-        endServiceRun(at: index)
-        peers[index].unit.gate = nil
-        if peers[index].unit.state == .active, peers[index].unit.hasProcesses {
+        peers[index].unit.wasKilled = true
+        if peers[index].unit.state == .active {
             crashUnit(at: index)
         } else {
             endUnitProcesses(at: index)
@@ -203,6 +235,8 @@ extension SimulatedCluster {
         peers[index].unit.gate = nil
         peers[index].unit.state = .inactive
         peers[index].unit.deferredSteps = nil
+        peers[index].unit.markers = [:]
+        peers[index].unit.work.ofPeer = UnitWork()
         peers[index].unit.job += 1
     }
 

@@ -113,7 +113,7 @@ extension SimulatedOperator {
         cluster.sendQuery(.pause(true), to: leader)
         cluster.run(for: .milliseconds(100))
         guard peers[leader].server.peer.isPaused else { return false }
-        _ = cluster.handleUnitRequest(.stop(resets: false), at: leader)
+        cluster.handleUnitRequest(.stop(resets: false), at: leader)
         cluster.run(for: .seconds(1))
         return true
     }

@@ -55,7 +55,7 @@ extension SimulatedOperator {
         person.pause = .init(
             machine: leader, time: now, isOriginDrained: peers[host].node.isDrained)
         if cluster.guardPlan.service == .units {
-            _ = cluster.handleUnitRequest(.stop(resets: false), at: leader)
+            cluster.handleUnitRequest(.stop(resets: false), at: leader)
         }
     }
 

@@ -7,17 +7,13 @@ internal import RaftWire
 // when nothing is running on that machine, and must stay in every other case.
 extension SimulatedOperator {
     /// How soon another machine must run the service, in microseconds.
-    private static let takeoverLimit: Int64 = 25_000_000
+    static let takeoverLimit: Int64 = 25_000_000
 
     mutating func verifyServiceDespiteSilentSystemd() {
-        guard hasNoViolations, cluster.guardPlan.service == .units,
-            let host = repairAllMachines(), eligibleMachines.count > 1,
-            !mustYieldToHigherPriority(host)
-        else { return }
-        switch generator.number(below: 6) {
+        guard let host = prepareUnit(.server) else { return }
+        switch generator.number(below: 5) {
         case 0: verifyHealthyServiceStays(on: host)
-        case 1: verifyContainerStays(on: host)
-        case 2: verifyPausedServiceStays(on: host)
+        case 1: verifyPausedServiceStays(on: host)
         default: verifyServiceLeavesSilentMachine(from: host)
         }
     }
@@ -34,22 +30,10 @@ extension SimulatedOperator {
         }
     }
 
-    /// Lets a container fail its health check while nothing can stop it.
-    private mutating func verifyContainerStays(on host: Int) {
-        cluster.peers[host].unit.isSpared = true
-        cluster.send(.unit(.changed), toGuardOf: host)
-        cluster.runForAFewSeconds()
-        cluster.silenceSystemd(of: host)
-        cluster.setDefect(.failsCheck, at: host)
-        verifyNothingStarts(except: host)
-        cluster.wakeSystemd(of: host)
-        cluster.peers[host].unit.isSpared = false
-    }
-
     private mutating func verifyPausedServiceStays(on host: Int) {
         cluster.sendQuery(.pause(true), to: host)
         cluster.runForAFewSeconds()
-        _ = cluster.handleUnitRequest(.stop(resets: false), at: host)
+        cluster.handleUnitRequest(.stop(resets: false), at: host)
         cluster.runForAFewSeconds()
         silenceSystemdDuringQuery(of: host)
         verifyNothingStarts(except: host)
@@ -62,7 +46,7 @@ extension SimulatedOperator {
         cluster.send(.unit(.changed), toGuardOf: index)
     }
 
-    private mutating func verifyNothingStarts(except host: Int) {
+    mutating func verifyNothingStarts(except host: Int) {
         if cluster.run(within: Self.takeoverLimit, until: { $0.runsUnit(except: host) }) {
             cluster.reportViolation("the service leaves while its systemd is silent", by: host)
         }
@@ -136,7 +120,7 @@ extension SimulatedOperator {
 }
 
 extension SimulatedCluster {
-    fileprivate func runsUnit(except excluded: Int) -> Bool {
+    func runsUnit(except excluded: Int) -> Bool {
         peers.indices.contains { $0 != excluded && hasWorkingService($0) }
     }
 }

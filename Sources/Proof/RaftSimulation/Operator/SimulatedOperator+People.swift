@@ -38,7 +38,7 @@ extension SimulatedOperator {
         cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
             cluster.scheduleSystemdStep(at: index, after: randomFaultDuration()) {
-                if $0.isFaulty { _ = $0.handleUnitRequest(request, at: index) }
+                if $0.isFaulty { $0.handleUnitRequest(request, at: index) }
             }
         }
     }

@@ -23,8 +23,20 @@ struct SimulatedUnit: Sendable {
     /// Whether the unit's processes ignore SIGTERM, even in a run without faults.
     var ignoresStop = false
 
-    /// Whether the unit's work runs in a container, which a kill does not end.
-    var isSpared = false
+    /// The kind of the current run, which is a server unless a test has changed it.
+    var kind = Kind.server
+
+    /// Whether a container or a virtual machine is running, which a kill does not end.
+    var hasWorkOutside = false
+
+    /// Whether the current run was killed, in which case its stop commands are killed too.
+    var wasKilled = false
+
+    /// Whether systemd has begun to stop the current run.
+    var isStopping = false
+
+    var markers: [UnitMarker: String] = [:]
+    var work = (ofGuard: UnitWork(), ofPeer: UnitWork())
 
     /// What systemd will do when it wakes up, or `nil` unless it is silent.
     var deferredSteps: [SimulatedCluster.Action]?
@@ -41,6 +53,16 @@ struct SimulatedUnit: Sendable {
     /// A request that was sent on an earlier connection is dropped.
     var connections = (ofGuard: 0, ofPeer: 0)
 
+    mutating func beginRun() {
+        hasProcesses = true
+        process += 1
+        exit = .status(0)
+        kind = .server
+        hasWorkOutside = false
+        wasKilled = false
+        isStopping = false
+    }
+
     /// Returns what systemd reports about the unit.
     func status(_ restart: UnitRestartSettings) -> UnitStatus {
         var status = UnitStatus("unit", state, hasJob: state == .changing)
@@ -49,7 +71,7 @@ struct SimulatedUnit: Sendable {
         status.restartDelay = restart.delay
         status.restartsOnlyAfterFailure = restart.policy == .onFailure
         status.exit = exit
-        status.isSpared = isSpared
+        status.isSpared = has(.spared)
         status.needsInspection = state != .inactive
         status.failure =
             switch exit {

@@ -140,6 +140,7 @@ package struct Simulation: Hashable, Sendable {
         if checksVerdict { run.verifyVerdictRecovers() }
         run.verifyServiceDespiteSilentSystemd()
         run.verifyDrainYieldsToPause()
+        run.verifyWorkOutsideIsAwaited()
         return run.cluster
     }
 
