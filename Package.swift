@@ -346,6 +346,6 @@ let optimized: [String] =
 
 for target in package.targets where optimized.contains(target.name) {
     // Optimization would remove the assertions, which the long tests are most likely to trip.
-    let flags = target.name == "Raft" ? ["-O", "-assert-config", "Debug"] : ["-O"]
+    let flags = isSet("RAFT_OPTIMIZE") ? ["-O", "-assert-config", "Debug"] : ["-O"]
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .debug)))
 }
