@@ -30,6 +30,11 @@ package enum GuardReport: Hashable, Sendable {
     /// `raftd` must not order another start before that.
     case systemd(isSilent: Bool)
 
+    /// A unit's main process has ended during the reported silence, but other work may remain.
+    ///
+    /// The guard repeats this report after each search for work.
+    case mainProcessEnded
+
     /// This machine has gained, renewed or released the floating addresses.
     ///
     /// The guard sends this report after every renewal.
@@ -85,6 +90,7 @@ extension GuardReport: GuardMessage {
         case .ready: "ready"
         case .deactivating: "deactivating"
         case .workMayRemain: "work-may-remain"
+        case .mainProcessEnded: "main-process-ended"
         case .systemd(let isSilent): isSilent ? "systemd-silent" : "systemd-answers"
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
@@ -119,6 +125,7 @@ extension GuardReport: GuardMessage {
         case "ready": return .ready
         case "deactivating": return .deactivating
         case "work-may-remain": return .workMayRemain
+        case "main-process-ended": return .mainProcessEnded
         case "systemd-silent": return .systemd(isSilent: true)
         case "systemd-answers": return .systemd(isSilent: false)
         case "activating": return words.readUInt64().map { .activating(Term($0)) }

@@ -215,7 +215,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .ended, .cannotStart: pendingCleanupTerm = nil
         case .systemd(let isSilent): hasGuardReportedSilence = isSilent
         case .started, .cleaning, .cannotEnd, .lingers, .suspended, .checked, .cleanupFailed,
-            .cleanupRetryEnded, .activating, .deactivating, .address, .crashed, .workMayRemain:
+            .cleanupRetryEnded, .activating, .deactivating, .address, .crashed, .workMayRemain,
+            .mainProcessEnded:
             break
         }
     }

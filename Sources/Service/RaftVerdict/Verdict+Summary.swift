@@ -139,7 +139,7 @@ extension Verdict: CustomStringConvertible {
             guard peer.isLeader, let command = peer.command else { return false }
             if command.isAddressOnly, command.state == .failingCheck { return true }
             return command.state == .running && command.problem != .obstructed
-                && command.waitingStandby != .warming
+                && command.waitingStandby != .warming && !command.mayBeDown
         }
     }
 
@@ -149,7 +149,8 @@ extension Verdict: CustomStringConvertible {
     /// The wording is cautious if the service could still be running on an unreachable machine.
     private var serviceDownPhrase: String {
         if let leader = view.leaderReport {
-            return leader.command == nil && leader.isShortened ? "may be down" : "is down"
+            let isUncertain = leader.command?.mayBeDown ?? leader.isShortened
+            return isUncertain ? "may be down" : "is down"
         }
         let unreachable = view.peers.filter { $0.report == nil }
         guard !view.machines.areLoopback(unreachable.map(\.id)) else { return "is down" }

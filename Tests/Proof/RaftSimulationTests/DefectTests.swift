@@ -59,6 +59,20 @@ struct DefectTests {
     }
 
     @Test(
+        "no machine starts a unit early whose work survives outside its control group",
+        arguments: 1...4 as ClosedRange<UInt64>)
+    func outsideWork(seed: UInt64) {
+        var settings = Settings(peers: 3, seed: seed)
+        settings.hasGuards = true
+        settings.command = CommandSettings(
+            name: "unit", exitPolicy: .resign, plan: GuardPlan(service: .units))
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        run.verifyWorkOutsideIsAwaited()
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
         "the verdict, the failover and the drain keep their promises",
         arguments: [(2, false), (17, false), (67, false), (7, true), (31, true)] as [(UInt64, Bool)]
     )

@@ -136,9 +136,23 @@ struct SilentSystemdTests {
                 == [.unit(.finish), .report(.systemd(isSilent: false))])
     }
 
-    @Test("the reports about systemd reach raftd unchanged", arguments: [false, true])
-    func line(isSilent: Bool) {
-        let report = GuardReport.systemd(isSilent: isSilent)
+    @Test("a lost main process is reported only after 10 s of silence, and does not end the run")
+    mutating func lostMainProcess() {
+        reach(.running)
+        for end: UInt64 in [9_500, 10_000] {
+            staySilent(until: end, mayHaveWork: true)
+            rig.handle(.unit(.mainProcessEnded))
+        }
+        #expect(rig.time(of: .report(.mainProcessEnded)) == 10_000)
+        #expect(rig.time(of: .unit(.kill)) == nil && rig.time(of: .unit(.shutGate)) == nil)
+    }
+
+    @Test(
+        "the reports about systemd reach raftd unchanged",
+        arguments: [
+            GuardReport.systemd(isSilent: false), .systemd(isSilent: true), .mainProcessEnded,
+        ])
+    func line(report: GuardReport) {
         #expect(GuardReport(line: report.line[...]) == report)
     }
 }

@@ -195,7 +195,24 @@ struct UnitWorkTests {
         ]
         for (var unit, isMainAlive, isOutdated) in cases {
             unit.isMainAlive = isMainAlive
-            #expect(unit.work.observation?.isOutdated(given: unit) == isOutdated, "\(unit)")
+            let hasChanged = unit.work.checkForChange(given: unit)
+            #expect(hasChanged == isOutdated, "\(unit)")
+        }
+    }
+
+    @Test("the end of a running unit's main process is noticed, and causes one request to systemd")
+    func lostMainProcess() {
+        let cases: [(Unit, isLost: Bool)] = [
+            (Unit(running, [.server]), true), (Unit(running, [.server], \.remainsAfterExit), false),
+            (Unit("reloading reload", [.server]), false),
+            (Unit("activating start", [.server]), false),
+        ]
+        for (var unit, isLost) in cases {
+            #expect(!unit.work.hasLostMainProcess(given: unit))
+            unit.isMainAlive = false
+            let changes = (0..<2).map { _ in unit.work.checkForChange(given: unit) }
+            #expect(changes == [isLost, false], "\(unit)")
+            #expect(unit.work.hasLostMainProcess(given: unit) == isLost, "\(unit)")
         }
     }
 }

@@ -37,6 +37,27 @@ struct SilentSystemdTests {
         #expect(report.isSystemdSilent && report.exits == 0)
     }
 
+    @Test(
+        "a service without its main process may be down until systemd answers, unless its check passes",
+        arguments: [false, true])
+    func lostMainProcess(hasCheck: Bool) {
+        let plan = GuardPlan(check: hasCheck ? HealthCheckPlan() : nil, service: .units)
+        var rig = Rig(command: CommandSettings(name: "app", exitPolicy: .resign, plan: plan))
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 7)))
+        if hasCheck { rig.take(.guardReport(.checked(.passing))) }
+        let steps: [(GuardReport, mayBeDown: Bool)] = [
+            (.systemd(isSilent: true), false), (.mainProcessEnded, !hasCheck),
+            (.systemd(isSilent: false), false),
+        ]
+        for (report, mayBeDown) in steps {
+            rig.take(.guardReport(report))
+            rig.leadOn(for: .seconds(1))
+            #expect(rig.state()?.command?.mayBeDown == mayBeDown, "\(report)")
+        }
+        #expect(rig.messages(of: "transferStarted") == [])
+    }
+
     @Test("a paused leader stays, and orders no start")
     func paused() {
         var rig = leaderWithoutRun(.resign, isPaused: true)

@@ -51,6 +51,21 @@ struct AdviceTests {
         }
     }
 
+    @Test(
+        "a silent systemd fails the check only if the service may be down",
+        arguments: [false, true])
+    func lostMainProcess(mayBeDown: Bool) throws {
+        let verdict = try servingView {
+            $0[0].command?.isSystemdSilent = true
+            $0[0].command?.mayBeDown = mayBeDown
+        }.verdict
+        #expect(
+            verdict.findings.map(\.code) == [.systemdSilent] && verdict.passesCheck != mayBeDown)
+        for text in [verdict.summary] + verdict.findings.map(verdict.text) {
+            #expect(text.contains("may be down") == mayBeDown)
+        }
+    }
+
     @Test("if the leader's reply omits the unit, a peer with the same service names it")
     func unitName() throws {
         for (digest, name) in [("same", "nginx"), ("other", "demo")] {

@@ -98,6 +98,8 @@ def a_silent_follower_passes_the_service_on(site):
         follower.enter("raftctl", "transfer", "--to", follower.name)
         wait(lambda: is_reported_silent(follower, "web"), f"{follower.name} gives up its start")
         verify_takeover(site, follower)
+        refusal = follower.enter("sh", "-c", f"raftctl transfer --to {follower.name} 2>&1").stdout
+        check(CAUSE in refusal, f"transfer says: {refusal}")
     verify_recovery(site, follower)
 
 
@@ -122,6 +124,8 @@ def a_container_and_a_paused_service_stay(site):
         time.sleep(3)
         check(has_address(leader) and not any(map(nginx_processes, site.hosts)), "the paused service stays")
         check([host for host in site.hosts if runs_container(host)] == [leader], "the container stays")
+        verdict = leader.enter("raftctl", "--cluster", "box", "check")
+        check(verdict.returncode == 1 and "box may be down" in verdict.stdout, f"check says: {verdict.stdout}")
     wait(lambda: any(runs_container(host) for host in site.hosts if host is not leader), "the container moves now")
     check(not site.watch.doubles, f"on two machines at once: {site.watch.doubles}")
 

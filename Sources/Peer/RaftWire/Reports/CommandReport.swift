@@ -161,6 +161,10 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether systemd has not answered for 10 s on the peer's machine.
     package var isSystemdSilent = false
 
+    /// Whether a running unit has lost its main process while systemd is silent, and no health check
+    /// shows that the service still works.
+    package var mayBeDown = false
+
     package var unitWarnings: Set<UnitWarning> = []
 
     /// The name of a systemd unit that can start the service without the leader lease.
@@ -262,6 +266,7 @@ extension CommandReport: WireObject {
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
         isSystemdSilent = try fields.flagIfPresent("systemdSilent")
+        mayBeDown = try fields.flagIfPresent("mayBeDown")
         for warning in UnitWarning.allCases where try fields.flagIfPresent(warning.wireKey) {
             unitWarnings.insert(warning)
         }
@@ -301,6 +306,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(isSystemdSilent, "systemdSilent")
+        fields.writeIfSet(mayBeDown, "mayBeDown")
         for warning in UnitWarning.allCases {
             fields.writeIfSet(unitWarnings.contains(warning), warning.wireKey)
         }

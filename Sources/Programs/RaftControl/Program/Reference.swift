@@ -109,6 +109,9 @@ extension Raftctl {
               or another unit might still provide it.
             systemdSilent
               In command: true if systemd has not answered for 10 s.
+            mayBeDown
+              In command: true if a unit's main process has ended during that silence, and no health
+              check passes.
             strayFloatingIP
               In command: true if another program has given this machine a floating address.
             mayEscape

@@ -70,6 +70,7 @@ struct HeadlineBuilder {
     private func isInNormalFailover(_ verdict: Verdict, at now: Instant) -> Bool {
         let outages = Set(verdict.allFindings.filter { $0.severity == .outage }.map(\.code))
         guard !outages.isEmpty, verdict.worstFinding(among: [.paused]) == nil,
+            verdict.view.leaderReport?.command?.mayBeDown != true,
             outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
         else { return false }
         let outageStart = lastSeen ?? reportedOutageStart ?? firstObservationTime ?? EventTime(now)
@@ -102,6 +103,8 @@ struct HeadlineBuilder {
         } else if verdict.leaderServiceStatus == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
             headline.since = stateStart
+        } else if leader.command?.mayBeDown == true {
+            headline.text = "\(service) may be down: systemd does not answer on \(machine)"
         } else if isInNormalFailover(verdict, at: now) {
             headline.text = "\(setup == .address ? "The address" : service) moves to \(machine)"
         } else if verdict.leaderServiceStatus == .stopped {

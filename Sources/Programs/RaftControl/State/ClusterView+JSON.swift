@@ -143,6 +143,7 @@ extension CommandReport {
         if let cleanupFailure { json.write(cleanupFailure, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
         if isSystemdSilent { json.write(true, "systemdSilent") }
+        if mayBeDown { json.write(true, "mayBeDown") }
         if isUnchecked { json.write(true, "unchecked") }
         for warning in UnitWarning.allCases where unitWarnings.contains(warning) {
             json.write(true, warning.jsonKey)

@@ -172,6 +172,7 @@ extension CommandReport {
             return problem == .obstructed
                 ? "\(word): \(problemDescription)" : problemDescription
         }
+        if mayBeDown { return "may be down, and systemd does not answer" }
         if isSystemdSilent { return "\(word), but systemd does not answer" }
         let showsDuration = standby != nil || state == .running
         return showsDuration ? "\(word) for \(timeInState.inWords)" : word

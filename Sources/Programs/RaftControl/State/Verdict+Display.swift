@@ -133,6 +133,7 @@ extension Verdict {
         let colour = absence?.severity.colour ?? usualColour
         guard let command = peer.command else { return .init(peer.role.rawValue, colour) }
         if command.isAddressOnly { return .init(command.check?.label ?? "not checked", colour) }
+        if command.mayBeDown { return .init("may be down", colour) }
         let isIdle = command.state == .idle || command.state == .backingOff
         let idleText = command.waitingStandby?.rawValue ?? "idle"
         return .init(isIdle ? idleText : command.state.rawValue, colour)

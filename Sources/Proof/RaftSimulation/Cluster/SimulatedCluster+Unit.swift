@@ -33,12 +33,15 @@ extension SimulatedCluster {
             }
         case .inspectControlGroups:
             let unit = watchUnit(at: index, byGuard: byGuard)
-            if unit[byGuard: byGuard].observation?.isOutdated(given: unit) == true {
+            if peers[index].unit[byGuard: byGuard].checkForChange(given: unit) {
                 return [.changed]
             }
         case .searchForWork:
             let unit = watchUnit(at: index, byGuard: byGuard)
-            return [.searched(mayHaveWork: unit[byGuard: byGuard].mayHaveWork(given: unit))]
+            let work = unit[byGuard: byGuard]
+            guard work.mayHaveWork(given: unit) else { return [.searched(mayHaveWork: false)] }
+            let hasLostMainProcess = work.hasLostMainProcess(given: unit)
+            return [.searched(mayHaveWork: true)] + (hasLostMainProcess ? [.mainProcessEnded] : [])
         case .finish:
             peers[index].unit.updateWork(byGuard: byGuard) { work, _ in
                 work.finish(isOwnRun: byGuard)

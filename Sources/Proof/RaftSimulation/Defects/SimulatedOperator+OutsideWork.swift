@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftGuard
+internal import RaftVerdict
 internal import RaftWire
 
 // A test of `raftsim --defects --resources`, for units whose work lies outside their control group.
@@ -58,6 +59,12 @@ extension SimulatedOperator {
         }
         if generator.oneIn(3) { cluster.killGuard(of: host) }
         verifyNothingStarts(except: host)
+        // A health check may go on passing, because the work outside still answers it.
+        if hasNoViolations, !peers[host].unit.hasProcesses, cluster.guardPlan.check == nil,
+            fetchView(of: clientFile, isLossy: false).verdict.passesCheck
+        {
+            cluster.reportViolation("raftctl check passes, although its unit has died", by: host)
+        }
         cluster.wakeSystemd(of: host)
     }
 }

@@ -38,6 +38,9 @@ extension Guard {
         for crash in units.takeUnreportedCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }
+        if event == .mainProcessEnded, hasReportedSilence {
+            actions.append(.report(.mainProcessEnded))
+        }
         if stateChange == .gone, units.mayHaveLeftWork {
             keepLeaseInUse()
             actions.append(.report(.workMayRemain))

@@ -314,6 +314,7 @@ extension UnitController {
             phase = .idle
             isFinishing = true
             return areAbandoned ? nil : .gone
+        case .mainProcessEnded: break
         case .searched(let mayHaveWork):
             if !mayHaveWork, !haveEnded { return handleAbsenceOfWork(at: now) }
         case .replied(let units, let isShuttingDown):

@@ -86,6 +86,9 @@ package enum UnitEvent: Hashable, Sendable {
     ///
     /// `mayHaveWork` is false if all control groups are empty, and no work can be outside them.
     case searched(mayHaveWork: Bool)
+
+    /// A search has found that work may remain, but that a running unit has lost its main process.
+    case mainProcessEnded
 }
 
 /// The state of a unit, as systemd reports it.

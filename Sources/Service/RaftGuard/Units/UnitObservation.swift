@@ -45,8 +45,14 @@ package struct UnitObservation: Sendable {
         }
     }
 
-    /// Returns whether the processes have changed, so that systemd should be asked again.
-    package func isOutdated(given facts: some UnitFacts) -> Bool {
+    /// Returns whether systemd calls the unit running, although its main process has ended.
+    func hasLostMainProcess(given facts: some UnitFacts) -> Bool {
+        guard state.isRunning, !traits.remainsAfterExit, let mainProcess else { return false }
+        return facts.hasEnded(mainProcess)
+    }
+
+    /// Returns whether the processes have changed since ``inspect(_:)``.
+    func isOutdated(given facts: some UnitFacts) -> Bool {
         var current = self
         current.inspect(facts)
         return current.contents != contents || hasLostAllProcesses(given: facts)

@@ -22,11 +22,14 @@
 /// of the marker files. `UnitDriver` in RaftResources and the simulator carry those out.
 package struct UnitWork: Sendable {
     /// What systemd last reported, or `nil` unless that was a reply about a unit that should run.
-    package private(set) var observation: UnitObservation?
+    private var observation: UnitObservation?
 
     private var traits = UnitTraits()
     private var hasDaemon = false
     private var hasEverSeenWorkOutside = false
+
+    /// The last main process whose end has made this value ask systemd for the unit's status.
+    private var lostMainProcess: CInt?
 
     /// What has been seen of the unit's stop, or `nil` until a stop begins.
     private var stop: Stop?
@@ -74,6 +77,26 @@ package struct UnitWork: Sendable {
         observation = nil
         updateStop(with: progress)
         return updateSparing(in: progress.state, given: facts)
+    }
+
+    /// Returns whether the processes have changed, so that systemd should be asked again.
+    ///
+    /// Only an unanswered request reveals a silent systemd. One request is enough for each main
+    /// process, because systemd may never notice the end of a process that is not its child.
+    package mutating func checkForChange(given facts: some UnitFacts) -> Bool {
+        guard let observation else { return false }
+        if observation.mainProcess != lostMainProcess, hasLostMainProcess(given: facts) {
+            lostMainProcess = observation.mainProcess
+            return true
+        }
+        return observation.isOutdated(given: facts)
+    }
+
+    /// Returns whether the main process of a running unit has ended since systemd's last reply.
+    ///
+    /// The service may then be down. That is reported, but none of the three rules depends on it.
+    package func hasLostMainProcess(given facts: some UnitFacts) -> Bool {
+        observation?.hasLostMainProcess(given: facts) == true
     }
 
     /// Forgets a run that has ended.

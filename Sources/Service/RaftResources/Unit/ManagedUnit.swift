@@ -57,6 +57,8 @@ final class ManagedUnit {
 
     func watchForWorkOutside() { apply(work.watchForWorkOutside(given: self)) }
 
+    func checkForChange() -> Bool { work.checkForChange(given: self) }
+
     func updateSparingBeforeStop() { apply(work.updateSparingBeforeStop(given: self)) }
 
     func beginStop() { apply(work.beginStop(given: self)) }

@@ -111,7 +111,7 @@ package final class UnitDriver {
 
     private func inspectControlGroups() -> [UnitEvent] {
         for unit in units { unit.watchForWorkOutside() }
-        let hasChanged = units.contains { $0.work.observation?.isOutdated(given: $0) == true }
+        let hasChanged = units.contains { $0.checkForChange() }
         return hasChanged ? [.changed] : []
     }
 
@@ -120,7 +120,11 @@ package final class UnitDriver {
             unit.relocate()
             unit.watchForWorkOutside()
         }
-        return [.searched(mayHaveWork: units.contains { $0.work.mayHaveWork(given: $0) })]
+        guard units.contains(where: { $0.work.mayHaveWork(given: $0) }) else {
+            return [.searched(mayHaveWork: false)]
+        }
+        let hasLostMainProcess = units.contains { $0.work.hasLostMainProcess(given: $0) }
+        return [.searched(mayHaveWork: true)] + (hasLostMainProcess ? [.mainProcessEnded] : [])
     }
 }
 

@@ -40,6 +40,9 @@ struct CommandRun: Hashable, Sendable {
     /// The result is discarded when systemd restarts a unit, and when `raftctl pause` begins or
     /// ends.
     var hasCurrentCheckPass = false
+
+    /// Whether a unit's main process has ended during the present silence of systemd.
+    var hasLostMainProcess = false
     /// The end of the lease that was last sent to the guard process.
     var leaseUntil: Instant
     /// Whether this peer has given up the rest of its lease, because it learned that another leader

@@ -45,6 +45,7 @@ extension LeaderCommand {
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .systemd(let isSilent): updateSystemdStatus(isSilent: isSilent, &step)
+        case .mainProcessEnded: run?.hasLostMainProcess = true
         case .workMayRemain:
             keepLeaseInUse()
             step.log(.commandMayRemain(settings.name))

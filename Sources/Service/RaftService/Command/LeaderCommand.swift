@@ -416,6 +416,8 @@ extension LeaderCommand {
                 run.problem ?? unkillableProcess ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked =
                 settings.plan.check != nil && !run.isStandby && !run.hasCurrentCheckPass
+            report.mayBeDown =
+                run.hasLostMainProcess && run.state == .running && !run.hasCurrentCheckPass
             report.failures = history.consecutiveFailures(runningSince: run.startOrderTime, at: now)
         case .backingOff:
             report.state = .backingOff

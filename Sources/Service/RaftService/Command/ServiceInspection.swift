@@ -61,6 +61,7 @@ extension LeaderCommand {
     mutating func updateSystemdStatus(isSilent: Bool, _ step: inout ServiceStep) {
         guard isSilent != isSystemdSilent else { return }
         isSystemdSilent = isSilent
+        run?.hasLostMainProcess = false
         step.log(isSilent ? .systemdSilent(settings.name) : .systemdAnswers)
         // Any other failed start has the phase `cannotStart`.
         if !isSilent, phase == .backingOff, history.health.failure?.reason == .start {

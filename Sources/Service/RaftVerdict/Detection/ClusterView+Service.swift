@@ -167,6 +167,9 @@ extension ClusterView {
             let detail = command.state == .stopping ? "is stopping" : "does not run"
             return [Finding(.serviceNotRunning, [leader.id], detail: detail)]
         }
+        if command.mayBeDown {
+            return [Finding(.serviceNotRunning, [leader.id], detail: "may be down")]
+        }
         return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
     }
 

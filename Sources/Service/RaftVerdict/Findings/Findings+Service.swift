@@ -89,7 +89,7 @@ extension Finding.Code {
         detection: .peers { $0.command?.isSystemdSilent == true }
     ) {
         Sentence(
-            "systemd does not answer on \($0.names), so the service cannot be started or stopped there",
+            "systemd does not answer on \($0.names), so the service cannot be started or stopped there\($0.lostMainProcess)",
             remedy: "wait if systemd is reloading; otherwise, reboot")
     }
 
@@ -139,7 +139,13 @@ extension Wording {
         "give raftd the same \(missingOption) there, or priority 0"
     }
 
+    fileprivate var lostMainProcess: String {
+        let hasEnded = peers.contains { view.report(of: $0)?.command?.mayBeDown == true }
+        return hasEnded ? "; its main process has ended, so it may be down" : ""
+    }
+
     fileprivate var effectOfPause: String {
+        if command?.mayBeDown == true { return ", and the service may be down" }
         guard setup == .address else {
             return finding.severity == .outage ? ", and the service does not run" : ""
         }
