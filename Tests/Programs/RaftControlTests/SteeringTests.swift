@@ -35,6 +35,17 @@ struct SteeringTests {
         }
     }
 
+    @Test("a refused transfer says that systemd is silent on its target")
+    func silentSystemd() throws {
+        var state = withoutSuccessor
+        state.standby?.isSystemdSilent = true
+        state.refusal = Self.unwilling
+        try withFakePeers(state) { peers in
+            let error = peers.run("transfer --to 2 --timeout 20s").error
+            #expect(error.contains("\(Self.unwilling); systemd does not answer on peer"))
+        }
+    }
+
     @Test("transfer does not retry a refusal without --to, or after an election")
     func noRetry() throws {
         try withFakePeers { peers in

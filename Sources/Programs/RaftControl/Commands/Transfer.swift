@@ -54,11 +54,17 @@ extension Command {
         }
         if target == nil, view.serviceName != nil { try context.requireAbleSuccessor(client) }
         let start = Instant.now
-        let new = try context.withFreshDeadline.transferLeadership(from: old, to: target, client)
-        if let failure = new.transferFailureMessage(
-            after: old, target: target, in: client.configuration)
-        {
-            throw CommandError(failure)
+        let new: LeaderAndTerm
+        do {
+            new = try context.withFreshDeadline.transferLeadership(from: old, to: target, client)
+            if let failure = new.transferFailureMessage(
+                after: old, target: target, in: client.configuration)
+            {
+                throw CommandError(failure)
+            }
+        } catch let error as CommandError where view.serviceName != nil {
+            throw context.addingSilentSystemd(
+                on: [old.leader, target ?? old.leader], to: error, client)
         }
         let duration = (.now - start).inWords
         let leader = view.machines.describe(new)
@@ -78,6 +84,23 @@ extension CommandContext {
         guard let blocker = view.transferBlocker else { return }
         throw CommandError(
             "\(view.setup.subject) was not moved, because \(view.verdict.text(of: blocker))")
+    }
+
+    /// Returns the error of a failed transfer, and adds if systemd is silent on one of the machines.
+    ///
+    /// The leader knows only that such a follower does not want to lead.
+    fileprivate func addingSilentSystemd(
+        on ids: [NodeID], to error: CommandError, _ client: ClusterClient
+    ) -> CommandError {
+        let view = try? client.fetchClusterView(until: .now + min(timeout / 4, .milliseconds(500)))
+        { view in
+            ids.allSatisfy { view.report(of: $0) != nil }
+        }
+        guard let verdict = view?.verdict,
+            let silence = verdict.worstFinding(among: [.systemdSilent]),
+            silence.peers.contains(where: ids.contains)
+        else { return error }
+        return CommandError("\(error); \(verdict.text(of: silence))", status: error.status)
     }
 
     /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
