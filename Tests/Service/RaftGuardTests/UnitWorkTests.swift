@@ -123,6 +123,7 @@ struct UnitWorkTests {
             (running, [.client], true, true), ("active running job", [.client], nil, nil),
             ("activating start job", [.client], true, true),
             ("reloading reload", [.server], nil, nil), ("deactivating stop", [.server], nil, nil),
+            ("refreshing mounting", [.server], nil, nil),
         ]
         for (state, processes, atReply, atStop) in cases {
             for wasSpared in [false, true] {

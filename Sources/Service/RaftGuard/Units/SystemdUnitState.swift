@@ -11,11 +11,9 @@ package struct SystemdUnitState: Sendable {
     }
 
     package var runState: UnitStatus.UnitRunState {
-        switch activeState {
-        case "inactive", "failed": .inactive
-        case "active", "reloading", "refreshing": .active
-        case _: subState == "auto-restart" ? .awaitingRestart : .changing
-        }
+        if isActiveOrReloading { return .active }
+        if ["inactive", "failed"].contains(activeState) { return .inactive }
+        return subState == "auto-restart" ? .awaitingRestart : .changing
     }
 
     package var hasEnded: Bool { runState == .inactive || runState == .awaitingRestart }
@@ -29,12 +27,14 @@ package struct SystemdUnitState: Sendable {
     /// Whether the unit is still starting, in which case a stop skips its `ExecStop=`.
     var isStarting: Bool { activeState == "activating" }
 
-    var isActiveOrReloading: Bool { ["active", "reloading"].contains(activeState) }
+    var isActiveOrReloading: Bool { activeState == "active" || isReloading }
+
+    private var isReloading: Bool { ["reloading", "refreshing"].contains(activeState) }
 
     /// Whether the unit is stopping or reloading, or is about to, so that its stop or reload
     /// commands may be running.
     var isInTransition: Bool {
         let isAboutToChange = activeState == "active" && hasJob
-        return ["deactivating", "reloading"].contains(activeState) || isAboutToChange
+        return activeState == "deactivating" || isReloading || isAboutToChange
     }
 }
