@@ -1,6 +1,6 @@
 package import RaftPOSIX
 package import Raft
-internal import RaftConfiguration
+package import RaftConfiguration
 internal import RaftWire
 
 // Finds peers that are not where the cluster file says. During a membership change, the file may
@@ -13,6 +13,18 @@ extension ClusterClient {
     /// cluster file.
     package func confirmedAlternateAddress(ofPeerAt index: Int) -> SocketAddress? {
         transport.peerAddresses.confirmedAlternateAddress(of: index)
+    }
+
+    /// Returns a peer's address for the user, which is the one in the cluster file unless the peer
+    /// has replied from another host.
+    package func presentAddress(of id: NodeID) -> PeerAddress? {
+        guard let index = index(of: id) else { return nil }
+        let listed = configuration.peers[index].address
+        let hosts = transport.peerAddresses.resolvedAddresses(of: index).map(\.hostText)
+        guard let found = confirmedAlternateAddress(ofPeerAt: index), !found.isLoopback,
+            !hosts.contains(found.hostText)
+        else { return listed }
+        return (try? PeerAddress("\(found)")) ?? listed
     }
 
     /// Returns whether a peer currently runs on this machine.
@@ -53,17 +65,22 @@ extension ClusterClient {
     }
 
     /// Searches for peers that are not at their address in the cluster file, and returns whether it
-    /// found any.
+    /// found any that it did not know of.
     ///
     /// The client asks all peers for their state, because each peer reports which members send from
     /// an unexpected address. A moved peer counts as found once it replies from its new address.
-    package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
+    /// `wanted` is the peer that the caller is missing, if it knows one.
+    package func findMovedPeers(wanted: NodeID?, until deadline: Instant) throws(SystemError)
+        -> Bool
+    {
+        let indices = configuration.peers.indices
+        let known = indices.map(confirmedAlternateAddress)
+        let missing = indices.filter { configuration.peers[$0].id == wanted }
         var search = makeQuery(.state)
-        try runQuery(
-            &search, until: min(deadline, .now + Self.searchTimeout), isEnough: isSearchFinished)
-        return configuration.peers.indices.contains {
-            confirmedAlternateAddress(ofPeerAt: $0) != nil
+        try runQuery(&search, until: min(deadline, .now + Self.searchTimeout)) {
+            isSearchFinished($0, for: missing)
         }
+        return zip(indices.map(confirmedAlternateAddress), known).contains { $0 != nil && $0 != $1 }
     }
 
     /// Runs a query until it finishes or the deadline passes.
@@ -75,11 +92,13 @@ extension ClusterClient {
     {
         repeat {
             try advanceQuery(&query, until: deadline)
-        } while !query.isFinished && !query.hasMissingPeer && .now < deadline
-        if query.hasMissingPeer {
+        } while !query.isFinished && query.missingPeers.isEmpty && .now < deadline
+        let missing = query.missingPeers
+        if !missing.isEmpty {
             var queries = [query, self.makeQuery(.state)]
             let limit = min(deadline, .now + Self.searchTimeout)
-            while !queries[1].isFinished, !isSearchFinished(queries[1]), .now < limit {
+            while !queries[1].isFinished, !isSearchFinished(queries[1], for: missing), .now < limit
+            {
                 try advanceQueries(&queries, until: limit)
             }
             query = queries[0]
@@ -90,16 +109,16 @@ extension ClusterClient {
 
     /// Returns whether a search for moved peers can end.
     ///
-    /// The search needs at least one reply. If a reply gives a new address for some peer, the
-    /// search also waits to hear from that peer. It does not wait for other silent peers, which may
-    /// simply be dead.
-    private func isSearchFinished(_ search: PeerQuery) -> Bool {
-        let hasReply = search.targets.contains { !$0.replies.isEmpty }
-        let isWaitingForMovedPeer = search.targets.indices.contains {
-            search.targets[$0].nextSendTime != nil
-                && transport.peerAddresses.hasAlternateAddress($0)
-        }
-        return hasReply && !isWaitingForMovedPeer
+    /// While one of the `missing` peers has not replied, the search waits for all other peers. After
+    /// `raftctl update --move` on peer 1, only peer 1 reports that peer 3 is at an unexpected address.
+    /// It waits for a missing peer itself only at a new address, because that peer may simply be dead.
+    private func isSearchFinished(_ search: PeerQuery, for missing: [Int]) -> Bool {
+        let awaited = search.targets.indices.filter { search.targets[$0].nextSendTime != nil }
+        guard search.targets.contains(where: { !$0.replies.isEmpty }),
+            !awaited.contains(where: transport.peerAddresses.hasAlternateAddress)
+        else { return false }
+        let areAllFound = missing.allSatisfy { !search.targets[$0].replies.isEmpty }
+        return areAllFound || awaited.allSatisfy(missing.contains)
     }
 
     /// Makes the client use the addresses that peers on this machine have announced.

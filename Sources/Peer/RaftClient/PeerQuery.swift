@@ -198,12 +198,15 @@ package struct PeerQuery: Sendable {
         scheduleNextPollOrStop(index, now)
     }
 
-    /// Whether some peer appears to be missing.
+    /// The indices of the peers that appear to be missing.
     ///
     /// Such a peer has not replied at all, and either is unreachable or has left two requests
     /// unanswered.
-    var hasMissingPeer: Bool {
-        targets.contains { $0.replies.isEmpty && ($0.unreachable != nil || $0.attempt > 2) }
+    var missingPeers: [Int] {
+        targets.indices.filter { index in
+            let target = targets[index]
+            return target.replies.isEmpty && (target.unreachable != nil || target.attempt > 2)
+        }
     }
 
     /// Returns whether the query is waiting for a reply with the given sequence number from the

@@ -57,7 +57,7 @@ package struct StoreClient {
         var exchange = makeExchange(for: operation)
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.
-        var searchTime: Instant? = .now + .milliseconds(400)
+        var searchTime = Instant.now + .milliseconds(400)
         if !window.hasStaleMeasurements(at: .now) { exchange.window = window }
         defer {
             leader = exchange.leader
@@ -89,13 +89,13 @@ package struct StoreClient {
     /// If the reply names a leader that the cluster file omits, the client fetches the current
     /// members from the replying peer.
     ///
-    /// Otherwise the client does nothing until `searchTime`. It then searches, only once, for peers
-    /// that have moved to another address. If it finds none and the reply names no leader, it
+    /// Otherwise the client does nothing until `searchTime`. It then searches every 2 s for
+    /// peers that have moved to another address. If it finds none and the reply names no leader, it
     /// fetches the members as above.
     ///
     /// - Returns: Whether the list of peers has changed.
     private func discoverMembers(
-        _ event: PeerQuery.TransportEvent, searchingAfter searchTime: inout Instant?
+        _ event: PeerQuery.TransportEvent, searchingAfter searchTime: inout Instant
     )
         -> Bool
     {
@@ -105,9 +105,9 @@ package struct StoreClient {
         let deadline = Instant.now + min(timeout / 4, .seconds(1))
         let isLeaderListed = leader.flatMap { client.index(of: $0) } != nil
         if leader == nil || isLeaderListed {
-            guard let due = searchTime, .now >= due else { return false }
-            searchTime = nil
-            if (try? client.findMovedPeers(until: deadline)) == true { return true }
+            guard .now >= searchTime else { return false }
+            searchTime = .now + .seconds(2)
+            if (try? client.findMovedPeers(wanted: leader, until: deadline)) == true { return true }
             guard leader == nil else { return false }
         }
         return client.discoverMembers(from: client.configuration.peers[index].id, until: deadline)

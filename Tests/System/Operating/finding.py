@@ -118,6 +118,17 @@ def new_ports(stage):
     stage.expect(2, "drain", "peer 2 is drained")
 
 
+def pending_move(stage):
+    """The leader is found although only the file of peer 3 gives it a future address."""
+    stage.addresses[1] = "10.77.0.9:7001"
+    stage.configure()
+    stage.reload(3)
+    stage.expect(3, "wait", "1 10.77.0.1:7001")
+    stage.expect(3, "leader", "1 10.77.0.1:7001")
+    for _ in range(5):
+        stage.expect(2, "put colour red")
+
+
 def removed_peer(stage):
     """A server forgets a removed peer, and follows its file if no peer answers, even if only /metrics is asked."""
     def served(path):
@@ -282,8 +293,9 @@ def inside(raftd, raftctl, *names):
     network = Network()
     for host in HOSTS:
         network.add(host)
-    for test in (named_peer, omitted_leader, new_ports, removed_peer, old_machines, drained_successor, missing_right,
-                 files_of_the_unit, cut_followers, refused_reload, refused_recovery, second_cluster, rotated_keys):
+    for test in (named_peer, omitted_leader, new_ports, pending_move, removed_peer, old_machines, drained_successor,
+                 missing_right, files_of_the_unit, cut_followers, refused_reload, refused_recovery, second_cluster,
+                 rotated_keys):
         if test.__name__ in names or not names:
             with Stage((raftd, raftctl), network) as stage:
                 test(stage)

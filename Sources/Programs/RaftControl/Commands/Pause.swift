@@ -93,7 +93,7 @@ extension CommandContext {
             (try? withFreshDeadline.localPeerIDs(client, named: nil, suggesting: ""))?.contains(
                 leader) == true
         else {
-            let host = client.configuration.peer(leader)?.address.host ?? name
+            let host = client.presentAddress(of: leader)?.host ?? name
             throw CommandError(
                 "the leader is on \(host), "
                     + (isPaused ? "so run this there" : "which is in charge of the service"))

@@ -77,7 +77,7 @@ extension ClusterClient {
     ///
     /// `verb` describes the refusal in the message, as in "peer 2 does not hand over".
     func refusalError(_ reply: ControlReply, from id: NodeID, _ verb: String) -> CommandError {
-        let host = configuration.peer(id)?.address.host ?? "-"
+        let host = presentAddress(of: id)?.host ?? "-"
         return CommandError("peer \(id) \(verb): \(reply.refusalMessage(peerHost: host))")
     }
 }

@@ -273,7 +273,7 @@ struct CommandContext {
     )
         throws
     {
-        let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"
+        let address = client.presentAddress(of: leadership.leader)?.description ?? "-"
         let json = JSONWriter.objectLine { json in
             json.write(leadership.leader.number, "id")
             json.write(address, "address")

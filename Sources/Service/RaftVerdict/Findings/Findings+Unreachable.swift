@@ -34,7 +34,11 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) answers only at \($0.detail)",
-            remedy: "restart it with this file, or correct the file")
+            remedy: $0.view.isInstalled
+                ? """
+                after an update that changes its address, run the commands that the update printed, \
+                but only once the machine has that address; otherwise, correct the file or the host's name
+                """ : "restart it with this file, or correct the file")
     }
 
     /// A peer left out part of its state to make its reply fit into a datagram.
