@@ -12,11 +12,12 @@
 /// Suppose that `raftd` crashes on peer 1, whose unit runs `docker run`. Its guard ends the unit:
 ///
 /// - If the unit is spared, the guard holds its last will back until systemd has stopped the unit
-///   (`Guard.sparedUnitDeadline`). The last will then releases the lease, and peer 2 starts at once.
+///   (Guard+Units.swift). The last will then releases the lease, so that peer 2 can start early. If
+///   the stop takes more than 900 ms, the guard exits without a last will.
 /// - If the client runs under a shell, the unit is killed, and its work may have survived. The last
-///   will then does not release the lease (`Guard.handleUnitEvent`).
-/// - Without a release, peer 2 starts when peer 1's lease has expired (`LeasePromise` in Raft), even
-///   if the container is still running. No peer can tell a slow stop from a dead machine.
+///   will then calls for an election, but does not release the lease.
+/// - Without a release, peer 2 starts when peer 1's lease has expired (`earliestLeaseStart` in
+///   Raft), even if the container is still running. No peer can tell a slow stop from a dead machine.
 ///
 /// This type changes nothing on the machine. It reads ``UnitFacts``, and returns answers and changes
 /// of the marker files. `UnitDriver` in RaftResources and the simulator carry those out.
