@@ -166,7 +166,7 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// Whether the service has ended on this machine, so that another peer may start it.
+    /// Whether the service has ended on this machine, apart from work that keeps its lease in use.
     ///
     /// This is true even while a standby runs or a failed cleanup is being retried. The next leader
     /// does not wait for either.

@@ -52,7 +52,8 @@ extension SimulatedOperator {
     /// Lets the unit fail, and perhaps its guard too, while systemd cannot end the work outside.
     private mutating func verifyWorkStaysDuringSilence(on host: Int) {
         cluster.silenceSystemd(of: host)
-        if generator.oneIn(3) {
+        // Only a spared unit stays after a failed check. The manual lists that among the limitations.
+        if peers[host].unit.kind == .container, generator.oneIn(2) {
             cluster.setDefect(.failsCheck, at: host)
         } else {
             cluster.crashUnit(at: host)
