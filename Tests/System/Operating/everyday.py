@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows the manual's sections on everyday work with a unit and a floating address, and compares their output.
+"""Follows the quick start for a service that must run only once, and the manual's sections on everyday work with it.
 
 It uses three machines with a real systemd and Debian's nginx, so that the output names the manual's machines and unit.
 
@@ -13,9 +13,11 @@ import sys
 import time
 
 from hosts import Manual, run_steps, samples
-from start import ADDRESS, Client, Start, has_address, nginx_processes, runs_nginx
+from start import ADDRESS, Client, Start, has_address, nginx_processes, remove_the_health_check, runs_nginx
 from systemd import check, wait
 
+CREATE = "Create the cluster"
+TAKE_OVER = "Let another machine take over"
 RESTART = "Use systemctl"
 FLOATING = "A floating address"
 DROP_INS = "The drop-ins"
@@ -59,15 +61,25 @@ class Everyday(Start):
 def create_the_cluster(site):
     site.install(1, 2, 3)
     # The installation follows "Get started", whose samples start.py compares.
-    site.manual = Manual(lambda _, title: title in (RESTART, FLOATING, DROP_INS, CERTBOT, WITNESS))
+    site.manual = Manual(
+        lambda page, title: page == "RunOnce.md" or title in (RESTART, FLOATING, DROP_INS, CERTBOT, WITNESS))
     site.client = Client(ADDRESS)
-    site.hosts[0].type(f"raftctl init web db1 db2 db3 --unit nginx --floating-ip {ADDRESS}/24")
+    site.type(site.hosts[0], CREATE, "init")
     site.watch.hosts.append(site.hosts[0])
-    site.invite("web")
+    site.type(site.hosts[0], CREATE, "invite")
     leader = site.lead_on("db1")
     site.shows(leader, FLOATING, "ip ")
     gate = site.manual.block(DROP_INS, "ini", "[Unit]")
     check(gate in leader.enter("systemctl", "cat", "nginx").stdout, "the manual shows the real gate")
+
+
+def let_another_machine_take_over(site):
+    former, gap = site.moves(lambda leader: site.type(leader, TAKE_OVER, "stop"))
+    site.shows(former, TAKE_OVER, "state")
+    site.prints(former, "raftctl check --json", "failedBefore")
+    site.type(former, TAKE_OVER, "rehearse")
+    site.is_resolved(former, "rehearse")
+    return f"the client's gap is {gap:.0f} ms"
 
 
 def restart_on_a_follower(site):
@@ -158,9 +170,9 @@ def follow_advice_with_two_clusters(site):
     site.is_resolved(observer, "rehearse")
 
 
-STEPS = [create_the_cluster, restart_on_a_follower, restore_a_lost_gate, work_on_the_unit,
-         run_certbot_on_the_leader_only, try_a_version_on_a_follower, crash_in_a_loop, add_a_cluster_with_a_witness,
-         follow_advice_with_two_clusters]
+STEPS = [create_the_cluster, let_another_machine_take_over, remove_the_health_check, restart_on_a_follower,
+         restore_a_lost_gate, work_on_the_unit, run_certbot_on_the_leader_only, try_a_version_on_a_follower,
+         crash_in_a_loop, add_a_cluster_with_a_witness, follow_advice_with_two_clusters]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Everyday, STEPS))

@@ -297,6 +297,31 @@ def rehearse(start):
     start.prints(leader, "raftctl history", "handed over on request")
 
 
+def deploy_while_only_the_address_moves(start):
+    """Other tests follow these sections with a unit, but their commands and samples are for both setups."""
+    deploy, failing, verdict = sections = "Deploy a new version", "A health check fails", "The verdict"
+    manual = Manual(lambda _, title: title in sections)
+    trial, leader = start.host("db1"), start.host("db2")
+    start.type_line(leader, "raftctl transfer --to db2")
+    check(start.settles() is leader, "db2 leads")
+    drain = re.sub(r"--monitor \S+", "--monitor 1s", *manual.commands(deploy, "--monitor"))
+
+    trial.type("mv /var/www/html /root")
+    start.prints(leader, "raftctl state", "the health check fails on db1")
+    said = leader.type(drain, status=1)
+    check("nothing was drained" in said and has_address(leader), said)
+    [journal] = manual.commands(failing)
+    start.prints(trial, journal, "status 22, 3 times")
+    manual.compare(failing, trial.type(journal))
+
+    trial.type("mv /root/html /var/www")
+    start.prints(leader, *manual.commands(verdict), f"✓ {ADDRESS} is on db2")
+    manual.compare(deploy, leader.type(drain))
+    leader.type(*manual.commands(deploy, "--ready"))
+    check(start.settles() is trial and all(map(runs_nginx, start.hosts)), "only the address has moved")
+    check(not manual.stale, "\n".join(manual.stale))
+
+
 def let_the_cluster_run_the_unit(start):
     said = start.type(start.hosts[0], MOVE_THE_UNIT)
     check(WAY_BACK in said and "--without unit" not in said, said)
@@ -474,7 +499,7 @@ def remove_the_package(start):
 
 STEPS = [install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, three_commands,
          the_address_leaves_a_stopped_nginx, a_paused_outage_is_reported_as_the_client_sees_it, rehearse,
-         let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
+         deploy_while_only_the_address_moves, let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
          let_the_cluster_run_the_unit, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
          upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]

@@ -147,7 +147,7 @@ def a_peer_cannot_start(test):
     good = follower.read(CONFIG)
     follower.write(CONFIG, good + ",\n")
     follower.type("systemctl restart raftd@web", status=1)
-    test.shows(leader, section, "raftctl state", sample="COMMAND")
+    test.shows(leader, section, "raftctl state", sample="unreachable")
     test.shows(leader, "Read the metrics")
     test.shows(follower, section, "journalctl", sample="status=78")
     follower.write(CONFIG, good)

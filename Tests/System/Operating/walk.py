@@ -327,7 +327,8 @@ def the_plain_service(walk):
     said = walk.first.type(last, status=1)
     check("Check db4 and db5" in said, said)
     said = walk.first.type(f"{last} --force")
-    walk.manual.compare(section, said, "enabled and started")
+    walk.manual.compare(section, said)
+    check("nginx.service is enabled and started." in said, said)
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
     check(walk.starts().total() == before + 1, f"nginx restarts once: {said}")
