@@ -13,7 +13,15 @@ import sys
 import time
 
 from hosts import Manual, run_steps, samples
-from start import ADDRESS, Client, Start, has_address, nginx_processes, remove_the_health_check, runs_nginx
+from start import (
+    ADDRESS,
+    Client,
+    Start,
+    has_address,
+    nginx_processes,
+    remove_the_health_check,
+    runs_nginx,
+)
 from systemd import check, wait
 
 CREATE = "Create the cluster"
