@@ -103,7 +103,7 @@ extension ClusterConfiguration {
     /// The first describes the timing, and the second the peers' priorities. A third is added if
     /// the file forbids bootstrapping a cluster.
     package var summary: [String] {
-        let joining = "an empty peer only joins, and a lost majority waits for raftctl recover"
+        let joining = "a peer with an empty disk joins this cluster, and never creates another"
         return [timingSummary, prioritySummary] + (mayBootstrap ? [] : [joining])
     }
 
