@@ -139,8 +139,9 @@ package struct Simulation: Hashable, Sendable {
         for _ in 0..<2 { run.verifyServiceDespiteDefects() }
         if checksVerdict { run.verifyVerdictRecovers() }
         run.verifyServiceDespiteSilentSystemd()
-        run.verifyDrainYieldsToPause()
         run.verifyWorkOutsideIsAwaited()
+        // This test comes last, because it leaves the leader paused.
+        run.verifyDrainYieldsToPause()
         return run.cluster
     }
 
