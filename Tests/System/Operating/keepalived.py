@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Types the manual's way from a running keepalived to raftd, with HAProxy on three machines.
+"""Types the manual's way from a running keepalived to raftd and back, with HAProxy on three machines.
 
 usage: keepalived.py BIN [ROUNDS]    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
 
@@ -9,7 +9,10 @@ The machines use the keepalived, haproxy and curl of this one. Skipped, with a m
 
 import json
 import random
+import re
+import socketserver
 import sys
+import threading
 import time
 
 from hosts import Host, Manual, run_steps
@@ -17,6 +20,8 @@ from start import ADDRESS, Client, Start, has_address, median
 from systemd import check, wait
 
 RECIPE = "Replace keepalived in front of HAProxy"
+MAIL = "Get a mail"
+WAY_BACK = "Go back to keepalived"
 
 HAPROXY = """\
 frontend web
@@ -41,10 +46,35 @@ vrrp_instance web {{
 """
 
 
+class MailSession(socketserver.StreamRequestHandler):
+    """Speaks enough SMTP to accept a mail, whose lines it adds to its server's `received`."""
+
+    def handle(self):
+        self.wfile.write(b"220 ready\r\n")
+        for command in self.rfile:
+            if command == b"DATA\r\n":
+                self.wfile.write(b"354 go on\r\n")
+                while (line := self.rfile.readline()) not in (b".\r\n", b""):
+                    self.server.received.append(line.decode().strip())
+            self.wfile.write(b"250 ok\r\n")
+
+
 class Replacement(Start):
     def __init__(self, place, package, rounds="0"):
         super().__init__(place, package)
-        self.manual, self.rounds = Manual(lambda _, title: title == RECIPE), int(rounds)
+        self.manual, self.rounds = Manual(lambda _, title: title in (RECIPE, MAIL, WAY_BACK)), int(rounds)
+        self.mail = socketserver.TCPServer(("10.0.1.1", 25), MailSession)
+        self.mail.received = []
+        threading.Thread(target=self.mail.serve_forever, daemon=True).start()
+
+    def recipe(self):
+        """The recipe's commands, each on one line."""
+        return "\n".join(self.manual.commands(RECIPE)).replace("&&\n", "&&").splitlines()
+
+    def cron_output(self):
+        """What the manual's cron job prints on db1, and cron would therefore mail."""
+        command = self.manual.block(MAIL, "", "MAILTO").partition(" root ")[2]
+        return self.hosts[0].enter("sh", "-c", command).stdout
 
     def settles(self):
         """Waits until only one machine has the address and answers, and returns that machine."""
@@ -101,12 +131,22 @@ def run_keepalived(site):
     return site.measure()
 
 
-def type_the_recipe(site):
+def keepalived_outlasts_a_refused_check(site):
     first = site.hosts[0]
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
+    stop_spares, init, *_ = site.recipe()
+    site.type_line(first, stop_spares)
+    said = first.type(re.sub(r"'.*'", "false", init), status=1)
+    check("the new health check fails" in said, said)
+    first.type("systemctl is-active keepalived")
+    check(site.settles() is first, "db1 still serves")
+
+
+def type_the_recipe(site):
+    first = site.hosts[0]
     site.watch.hosts = list(site.hosts)
     begin = site.client.answers[-1][0]
-    said = site.type(first, RECIPE, "init")
+    said = "".join(site.type_line(first, line) for line in site.recipe())
     check("--check-on all" in said and "The cluster is ready." in said, said)
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
@@ -118,6 +158,14 @@ def run_raftd(site):
     return site.measure()
 
 
+def add_the_mail_hook(site):
+    script = site.manual.block(MAIL, "", "smtp://").replace("localhost", "10.0.1.1")
+    for host in site.hosts:
+        host.write("/usr/local/bin/notify", script, 0o755)
+    site.run_printed_commands(site.hosts[0].type("raftctl update web --on-change /usr/local/bin/notify"))
+    wait(lambda: not site.cron_output(), "cron has nothing to mail", 30)
+
+
 def the_address_passes_over_a_dead_spare(site):
     site.hosts[0].type("raftctl wait --ready")
     spare = site.stop_a_spare()
@@ -127,14 +175,30 @@ def the_address_passes_over_a_dead_spare(site):
     wait(lambda: any(found["peers"] == [spare.number] for found in findings()), "raftctl check names the spare")
     said = site.hosts[0].type("raftctl --timeout 30s check")
     check(f"! the health check fails on {spare.name}" in said, said)
+    wait(lambda: f"fails on {spare.name}" in site.cron_output(), "cron mails the warning")
 
     def takeovers():
         return spare.type("journalctl -u raftd@web").count(f"added {ADDRESS}")
     before = takeovers()
+    site.mail.received.clear()
     site.moves(stop_haproxy)
+    wait(lambda: f"Subject: {site.settles().name} is the leader" in site.mail.received, "the new leader sends a mail")
+    check(f"Subject: {spare.name} is the leader" not in site.mail.received, "a follower sends no mail")
     check(takeovers() == before, "the dead spare never gets the address")
     check(not site.watch.doubles, f"on two machines at once: {site.watch.doubles}")
 
 
+def go_back_to_keepalived(site):
+    first = site.hosts[0]
+    site.start_haproxy()
+    wait(lambda: "health check fails" not in site.cron_output(), "all checks pass again", 30)
+    site.run_printed_commands(first.type("raftctl update web db1"))
+    site.type(first, WAY_BACK)
+    wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
+
+
+STEPS = [run_keepalived, keepalived_outlasts_a_refused_check, type_the_recipe, run_raftd, add_the_mail_hook,
+         the_address_passes_over_a_dead_spare, go_back_to_keepalived]
+
 if __name__ == "__main__":
-    sys.exit(run_steps(Replacement, [run_keepalived, type_the_recipe, run_raftd, the_address_passes_over_a_dead_spare]))
+    sys.exit(run_steps(Replacement, STEPS))
