@@ -159,6 +159,18 @@ def redis_fails_over(site):
     return figures
 
 
+def redis_moves_with_min_replicas_to_write(site):
+    """A new primary refuses the counter until a replica has connected, which must not end the script."""
+    replicate(site)
+    for host in site.hosts:
+        host.type("redis-cli -e config set min-replicas-to-write 1")
+    figures = redis_moves_on_request(site)
+    fall_behind(site, 2)
+    for host in site.hosts:
+        host.type("redis-cli -e config set min-replicas-to-write 0")
+    return figures
+
+
 def redis_leaves_a_machine_that_is_cut_off(site):
     written, leader, begin = replicate(site), site.leader(), time.monotonic()
     call("ip", "link", "set", leader.port, "nomaster")
@@ -270,7 +282,8 @@ def a_person_overrides_the_refusal(site):
 
 
 STEPS = [set_up_redis, a_full_redis_serves_and_keeps_counting, a_deleted_counter_does_not_start_over,
-         redis_moves_on_request, redis_fails_over, redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
+         redis_moves_on_request, redis_moves_with_min_replicas_to_write, redis_fails_over,
+         redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
          redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]
 
 if __name__ == "__main__":

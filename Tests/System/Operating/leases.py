@@ -22,13 +22,14 @@ from start import ADDRESS
 from systemd import check, wait
 
 LEASES = "Keep a little data in the store"
+WAY_BACK = "Go back to a plain dnsmasq"
 
 DHCP_RANGE = "dhcp-range=10.0.1.100,10.0.1.199,1h\nno-resolv\n"
 EXPIRED_LEASE = "leases/10.0.1.50"
 
 
 class DnsmasqSite(Site):
-    sections = (LEASES,)
+    sections = (LEASES, WAY_BACK)
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -51,8 +52,8 @@ def request_lease(site, name, *options):
     return found[1]
 
 
-def look_up(name):
-    return subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, ADDRESS],
+def look_up(name, server=ADDRESS):
+    return subprocess.run(["timeout", "0.5", "busybox", "nslookup", "-type=a", name, server],
                           capture_output=True, text=True, check=False).stdout
 
 
@@ -81,6 +82,7 @@ def set_up_dnsmasq(site):
     for host in site.hosts:
         host.write("/usr/local/bin/leases", site.manual.block(LEASES, "", "#!/bin/sh"), 0o755)
         append(host, "/etc/dnsmasq.conf", DHCP_RANGE + site.manual.block(LEASES, "", "leasefile-ro"))
+        append(host, "/etc/dnsmasq.conf", f"listen-address=127.0.0.1,{host.address},{ADDRESS}\n")
     site.create_cluster(LEASES)
     request_lease(site, "laptop")
     knows_all_leases(site)
@@ -143,9 +145,19 @@ def a_hung_dnsmasq_is_replaced_with_150_more_leases(site):
     return f"no service for {time.monotonic() - begin:.1f} s"
 
 
+def a_plain_dnsmasq_keeps_the_leases(site):
+    first = site.hosts[0]
+    first.type("raftctl --cluster dhcp wait --ready")
+    site.run_printed_commands(first.type("raftctl update dhcp db1"))
+    knows_all_leases(site)
+    first.write("/etc/dnsmasq.conf", DHCP_RANGE)
+    site.type(first, WAY_BACK)
+    wait(lambda: f"Address: {site.leases['laptop']}\n" in look_up("laptop", first.address), "db1 knows the lease", 30)
+
+
 STEPS = [set_up_dnsmasq, the_leaders_name_does_not_resolve_to_loopback, a_lease_from_before_the_setup_is_learned,
          leases_are_stored_beside_a_second_cluster, leases_survive_a_failover, leases_survive_a_power_cut_of_all,
-         a_hung_dnsmasq_is_replaced_with_150_more_leases]
+         a_hung_dnsmasq_is_replaced_with_150_more_leases, a_plain_dnsmasq_keeps_the_leases]
 
 if __name__ == "__main__":
     sys.exit(run_steps(DnsmasqSite, STEPS))

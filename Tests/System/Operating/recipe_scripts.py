@@ -84,6 +84,12 @@ class RedisPrimary(unittest.TestCase):
     def test_the_count_goes_on_while_the_store_is_full(self):
         self.assertEqual(self.published(store={"put": "exit 73"}), ["98", "99"])
 
+    def test_the_count_waits_while_redis_has_too_few_replicas(self):
+        refuse_once = "[ -e refused ] || { touch refused; echo NOREPLICAS >&2; exit 1; }"
+        calls = self.calls({"raft:counter 98": refuse_once})
+        counts = [(call.split()[0], call.split()[-1]) for call in calls if "eval" in call or "put" in call]
+        self.assertEqual(counts[:3], [("redis-cli", "98"), ("redis-cli", "98"), ("raftctl", "98")])
+
     def test_nothing_is_published_after_a_call_that_hangs(self):
         for command in ("get", "eval"):
             with self.subTest(command):
