@@ -21,8 +21,18 @@ package struct RecentRuns: Hashable, Sendable {
         self.failedPeers = failedPeers.suffix(Self.maximumFailures)
     }
 
+    /// Records a failed run, and makes room for it by forgetting a failure that a later one repeats.
+    ///
+    /// If the oldest were forgotten instead, three failures each on peers 2, 3 and 4 would make the
+    /// broken peer 1 look untried.
     package mutating func recordFailure(on peer: NodeID) {
-        failedPeers = (failedPeers + [peer]).suffix(Self.maximumFailures)
+        if isFull {
+            let repeated = failedPeers.indices.first {
+                failedPeers[($0 + 1)...].contains(failedPeers[$0])
+            }
+            failedPeers.remove(at: repeated ?? 0)
+        }
+        failedPeers.append(peer)
     }
 
     /// Whether earlier failures may have been forgotten.

@@ -27,6 +27,13 @@ private func successors(
 
 @Suite("Who may lead next, without a node")
 struct SuccessorTableTests {
+    @Test("repeated failures on other peers do not make a broken peer look untried")
+    func crowdedFailures() {
+        var runs = RecentRuns()
+        for peer: UInt64 in [1, 2, 2, 2, 3, 3, 3, 4, 4, 4] { runs.recordFailure(on: NodeID(peer)) }
+        #expect(runs.failedPeers.map(\.number) == [1, 2, 3, 3, 3, 4, 4, 4])
+    }
+
     @Test("a follower that is unwilling, silent or a witness may not take over")
     func exclusions() {
         let followers = [

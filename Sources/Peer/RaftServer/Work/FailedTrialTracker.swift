@@ -24,7 +24,7 @@ struct FailedTrialTracker: Hashable, Sendable {
     /// Records a failed run on this peer, which `runs` already includes.
     mutating func recordFailure(_ runs: RecentRuns) {
         // After a proven run, the service has last worked here, so there is no fallback. A full
-        // list may have lost the failure of the last working peer.
+        // list from an older peer may have lost the failure of the last working peer.
         if let home = runs.fallbackPeer, !runs.isFull { evidence = .failed(home: home) }
     }
 
