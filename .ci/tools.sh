@@ -33,6 +33,7 @@ provide() {
     dnsmasq) need dnsmasq dnsmasq-base --no-install-recommends ;;
     eslint) need eslint eslint --no-install-recommends ;;
     java) need javac default-jdk-headless ;;
+    nft) need nft nftables ;;
     node) need node nodejs ;;
     prometheus) need promtool prometheus ;;
     ruff) install_ruff ;;

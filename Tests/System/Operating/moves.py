@@ -8,6 +8,7 @@ Skipped, with a message, if such machines cannot be made.
 
 import contextlib
 import json
+import os
 import re
 import subprocess
 import sys
@@ -272,14 +273,24 @@ def all_boot_without_the_name_server(site):
         host.type("systemctl restart raftd@web")
 
 
+def open_firewall(host):
+    """Closes the peers' port, and opens it with the manual's rule, which has to admit a clone's question."""
+    page = read(os.path.join(os.path.dirname(__file__), "../../../Sources/Manual.docc/Security.md"))
+    host.type("nft 'add table inet filter; add chain inet filter input { type filter hook input priority 0; }'")
+    host.type(re.search("`(nft [^`]*)`", page)[1])
+    host.type("nft add rule inet filter input udp dport 7001 drop")
+
+
 def refuse_a_clone_that_gets_its_address_late(site):
     site.lead_on_first()
+    open_firewall(site.third)
     clone = site.boot_clone(site.third.take_image(), "db3", 4, awaits_lease=True)
     wait(lambda: clone.peer_unit("ActiveState") == "active", "the clone's peer starts without a network")
     clone.get_lease()
     is_refused(clone)
     clone.type("systemctl start raftd@web", status=1)
     is_refused(clone)
+    site.third.type("raftctl check && nft delete table inet filter")
 
     # A switch may block the link for a while after the machine has its address.
     with unplugged(clone):
