@@ -13,7 +13,8 @@ extension Command {
             explanation: """
                 Shows how each peer sees the cluster, with one row for each peer. LEASE is "held" if
                 no other peer can run the service at the moment. LOG is the index and the term of
-                the last entry in the Raft log.
+                the last entry in the Raft log. COMMIT is the last entry that a majority has saved,
+                and SNAPSHOT is the last one in the peer's snapshot.
 
                 Below the table, each finding has a line that says what to do next. The last line
                 says where the service runs, or who leads, and how many more peers the cluster can
