@@ -109,9 +109,11 @@ extension ClusterClient {
 
     /// Returns whether a search for moved peers can end.
     ///
-    /// While one of the `missing` peers has not replied, the search waits for all other peers. After
-    /// `raftctl update --move` on peer 1, only peer 1 reports that peer 3 is at an unexpected address.
-    /// It waits for a missing peer itself only at a new address, because that peer may simply be dead.
+    /// While one of the `missing` peers has not replied, the search waits for all other peers. For
+    /// example, after `raftctl update --move` on peer 1, only peer 1 reports where peer 3 still is.
+    ///
+    /// The search waits for a missing peer itself only if it has learned a new address for that
+    /// peer, which may otherwise simply be dead.
     private func isSearchFinished(_ search: PeerQuery, for missing: [Int]) -> Bool {
         let awaited = search.targets.indices.filter { search.targets[$0].nextSendTime != nil }
         guard search.targets.contains(where: { !$0.replies.isEmpty }),

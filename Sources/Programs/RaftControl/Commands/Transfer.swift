@@ -86,9 +86,9 @@ extension CommandContext {
             "\(view.setup.subject) was not moved, because \(view.verdict.text(of: blocker))")
     }
 
-    /// Returns the error of a failed transfer, and adds if systemd is silent on one of the machines.
+    /// Returns the error of a failed transfer, with any finding about these machines' silent systemd.
     ///
-    /// The leader knows only that such a follower does not want to lead.
+    /// The leader knows only that such a machine does not want to lead, and not why.
     fileprivate func addingSilentSystemd(
         on ids: [NodeID], to error: CommandError, _ client: ClusterClient
     ) -> CommandError {

@@ -213,6 +213,9 @@ extension UnitWork {
 
 extension UnitWork {
     /// Returns whether the unit may be working, as far as that can be known without systemd.
+    ///
+    /// This answer does not hold up a hand-over once the guard has killed the unit, as it does after
+    /// a failed health check. Unless the unit is spared, the guard reports `lingers` a second later.
     package func mayHaveWork(given facts: some UnitFacts) -> Bool {
         isUnconfined || [.spared, .outsideWork, .unconfined].contains(where: facts.has)
             || !facts.isEmpty
