@@ -7,10 +7,15 @@ internal import RaftServer
 ///
 /// If several changes occur while a hook is running, only the first and the latest are reported.
 struct HookChecker: Sendable {
-    let isEnabled: Bool
+    private let isEnabled: Bool
+    private let hasFloatingAddress: Bool
 
     /// The leader changes for which the peer has not requested a hook yet.
     private var unreportedChanges: [(term: Term, leader: NodeID?)] = []
+
+    /// Whether the newest change is the peer's own election, whose hook may wait for the floating
+    /// address, and must not run after a newer change.
+    private var isNewestChangeHeld = false
 
     /// Whether the peer has requested a hook and has not yet learned that the hook has ended.
     ///
@@ -36,15 +41,24 @@ struct HookChecker: Sendable {
     /// The time limit of a hook, plus a tolerance for a running daemon to enforce the limit.
     private static let timeLimit = Duration.milliseconds(10_200)
 
-    init(isEnabled: Bool) { self.isEnabled = isEnabled }
+    init(isEnabled: Bool, hasFloatingAddress: Bool = false) {
+        self.isEnabled = isEnabled
+        self.hasFloatingAddress = hasFloatingAddress
+    }
+
+    /// The unreported changes that wait for nothing but an idle hook.
+    private var dueChanges: ArraySlice<(term: Term, leader: NodeID?)> {
+        unreportedChanges.dropLast(isNewestChangeHeld ? 1 : 0)
+    }
 
     /// Allows the current hook to exceed its time limit, because a fault has stalled the daemon or
     /// the hook.
     mutating func waiveTimeLimit() { isTimeLimitWaived = true }
 
     /// Records that the peer has observed a change of leader.
-    mutating func recordLeaderChange(to leader: NodeID?, in term: Term) {
-        unreportedChanges = unreportedChanges.prefix(1) + [(term, leader)]
+    mutating func recordLeaderChange(to leader: NodeID?, in term: Term, isLeader: Bool = false) {
+        unreportedChanges = dueChanges.prefix(1) + [(term, leader)]
+        isNewestChangeHeld = isLeader && hasFloatingAddress
         knowsLeader = leader != nil
     }
 
@@ -56,7 +70,8 @@ struct HookChecker: Sendable {
             knowsLeader
             ? log.contains { $0.event == "leaderless" } : node.hasRecentLeaderContact(at: now)
         if hasChanged {
-            recordLeaderChange(to: knowsLeader ? nil : node.leader, in: node.durable.term)
+            let leader = knowsLeader ? nil : node.leader
+            recordLeaderChange(to: leader, in: node.durable.term, isLeader: leader == node.id)
         }
     }
 
@@ -82,7 +97,7 @@ struct HookChecker: Sendable {
             unreportedChanges.removeFirst()
         }
         if actions.notifications.contains(.stopping) { stopCount = max(stopCount, 1) }
-        guard isEnabled, !isHookPending, !unreportedChanges.isEmpty, !hasReportedStop, stopCount < 2
+        guard isEnabled, !isHookPending, !dueChanges.isEmpty, !hasReportedStop, stopCount < 2
         else { return [] }
         return [
             actions.exitStatus == nil

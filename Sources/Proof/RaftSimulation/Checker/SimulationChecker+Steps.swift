@@ -47,7 +47,8 @@ extension SimulationChecker {
             violations += commands.checkServiceStoppedBeforeHandOver(index)
         }
         if step.output.observations.contains(where: \.isAboutLeadership) {
-            hooks[index].recordLeaderChange(to: node.leader, in: node.durable.term)
+            hooks[index].recordLeaderChange(
+                to: node.leader, in: node.durable.term, isLeader: node.isLeader)
         }
         if node.isLeader, !step.old.isLeader {
             violations += checkNewLeader(node, index, peers[index].file)
@@ -225,7 +226,7 @@ extension SimulationChecker {
         nodes[index] = peer.node
         leases.recordNoLease(index, at: now)
         commands.recordDaemonStart(of: index)
-        hooks[index] = HookChecker(isEnabled: hooks[index].isEnabled)
+        hooks[index] = makeHookChecker(for: index)
         priorities.isDrained[index] = peer.disk.isDrained
         return clusters[own].elections.recordTerm(peer.node.durable.term, of: NodeID(at: index))
     }

@@ -74,8 +74,14 @@ struct SimulationChecker: Sendable {
         // A health check that runs on every machine does not stop the command. The
         // `SimulatedOperator` checks the time of the resulting hand-over instead.
         health.append(HealthChecker(settings.checksMachines ? nil : settings.command?.plan.check))
-        hooks.append(HookChecker(isEnabled: settings.mix[.hook] > 0))
+        hooks.append(makeHookChecker(for: hooks.count))
         if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
+    }
+
+    func makeHookChecker(for index: Int) -> HookChecker {
+        HookChecker(
+            isEnabled: settings.mix[.hook] > 0,
+            hasFloatingAddress: settings.command(of: index)?.plan.holdsAddress == true)
     }
 
     /// Records that a machine's disk has been replaced by an empty disk or by one that it had

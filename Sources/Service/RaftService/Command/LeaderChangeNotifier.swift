@@ -18,6 +18,10 @@ extension LeaderChangeEvent {
 /// newest are reported, in that order. The newest change describes the current state, so it is
 /// never dropped.
 ///
+/// A new leader's own hook may use the floating addresses, for example as the source of a route. But
+/// after a power cut, they come only when the old leader's lease has expired. So that change is held
+/// back until they are there, and any newer change replaces it.
+///
 /// A hook that takes too long is killed. A hook never delays the peer, even if the kernel cannot
 /// end its process.
 ///
@@ -29,14 +33,26 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     static let timeout = Duration.seconds(10)
     /// How long to wait for the hook's process to exit after it was killed.
     private static let exitTimeout = Duration.seconds(1)
+    /// How long a new leader's hook waits for the floating addresses.
+    ///
+    /// This is well above the longest wait for an old leader's lease.
+    static let addressTimeout = Duration.seconds(10)
 
     private var phase = Phase.idle
     private var pendingEvents: [LeaderChangeEvent] = []
+    /// This peer's own election, which is newer than all `pendingEvents`.
+    private var heldEvent: HeldEvent?
     private var isCancelled = false
 
     /// Whether a hook has failed, and no later one has succeeded.
     private(set) var hasFailed = false
     private var failureCount: UInt64 = 0
+
+    private struct HeldEvent: Hashable, Sendable {
+        let event: LeaderChangeEvent
+        /// The time from which the hook runs even without the addresses.
+        var dueTime: Instant
+    }
 
     /// The state of the hook's process.
     private enum Phase: Hashable, Sendable {
@@ -49,20 +65,22 @@ struct LeaderChangeNotifier: Hashable, Sendable {
         case stuck
     }
 
-    /// The time at which to kill the running hook, or to stop waiting for a killed hook to exit.
+    /// The time at which to kill the running hook, or to stop waiting for a killed hook to exit or
+    /// for the addresses.
     ///
-    /// It is `nil` if the notifier is not waiting for a hook.
+    /// It is `nil` if the notifier is not waiting for anything.
     var deadline: Instant? {
         switch phase {
         case .running(let instant), .killed(let instant): instant
-        case .idle, .stuck: nil
+        case .idle: heldEvent?.dueTime
+        case .stuck: nil
         }
     }
 
     /// Whether a shutdown no longer has to wait for the `--on-change` hook.
     ///
     /// That is the case once the hook has run for every queued change of leader, or if its process
-    /// cannot be killed.
+    /// cannot be killed. A shutdown does not wait for a held change.
     var isDone: Bool {
         let hasReportedEverything = phase == .idle && pendingEvents.isEmpty
         return hasReportedEverything || phase == .stuck
@@ -73,8 +91,34 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     /// If two changes are already queued, the new change replaces the second one.
     mutating func enqueue(_ event: LeaderChangeEvent) {
         guard !isCancelled else { return }
-        if pendingEvents.count == 2 { pendingEvents.removeLast() }
+        discardReplacedEvents()
         pendingEvents.append(event)
+    }
+
+    /// Like `enqueue`, but holds the change back until the floating addresses are on this machine.
+    mutating func holdForAddresses(_ event: LeaderChangeEvent, at now: Instant) {
+        guard !isCancelled else { return }
+        discardReplacedEvents()
+        heldEvent = HeldEvent(event: event, dueTime: now + Self.addressTimeout)
+    }
+
+    /// Lets the hook run for the held change, if the addresses were added in that change's term.
+    ///
+    /// Those of an earlier term are about to be removed, together with that term's service.
+    mutating func markAddressesAdded(in term: Term, at now: Instant) {
+        if heldEvent?.event.term == term { heldEvent?.dueTime = now }
+    }
+
+    private mutating func discardReplacedEvents() {
+        heldEvent = nil
+        if pendingEvents.count == 2 { pendingEvents.removeLast() }
+    }
+
+    private mutating func removeNextEvent(dueAt now: Instant) -> LeaderChangeEvent? {
+        guard pendingEvents.isEmpty else { return pendingEvents.removeFirst() }
+        guard let held = heldEvent, now >= held.dueTime else { return nil }
+        heldEvent = nil
+        return held.event
     }
 
     /// Discards all queued and future changes of leader, and arranges for the running hook to be
@@ -82,6 +126,7 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     mutating func cancel(at now: Instant) {
         isCancelled = true
         pendingEvents = []
+        heldEvent = nil
         if case .running = phase { phase = .running(killAt: now) }
     }
 
@@ -99,15 +144,16 @@ struct LeaderChangeNotifier: Hashable, Sendable {
     mutating func advance(_ step: inout ServiceStep) {
         let now = step.now
         switch phase {
-        case .idle where !pendingEvents.isEmpty:
+        case .idle:
+            guard let event = removeNextEvent(dueAt: now) else { return }
             phase = .running(killAt: now + Self.timeout)
-            step.actions.hook.append(.run(pendingEvents.removeFirst()))
+            step.actions.hook.append(.run(event))
         case .running(let killAt) where now >= killAt:
             phase = .killed(giveUpAt: now + Self.exitTimeout)
             step.actions.hook.append(.kill)
             if !isCancelled { recordFailure(.hookEndedWithError("took too long"), &step) }
         case .killed(let giveUpAt) where now >= giveUpAt: phase = .stuck
-        case .idle, .running, .killed, .stuck: break
+        case .running, .killed, .stuck: break
         }
     }
 

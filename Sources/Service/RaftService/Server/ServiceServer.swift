@@ -144,6 +144,9 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         syncPeerAndService(&step)
         advanceShutdown(&step)
         storeHandler.deliverResults(from: &peer, &step)
+        if command?.holdsAddress == true, let term = command?.run?.term {
+            notifier?.markAddressesAdded(in: term, at: step.now)
+        }
         notifier?.advance(&step)
         lastWillWriter.updateLastWill(for: &peer, &step)
         return step.peer.makeOutput(adding: step.actions)
@@ -222,7 +225,11 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {
             step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
-            notifier?.enqueue(change)
+            if change.leader == peer.node.id, command?.settings.plan.holdsAddress == true {
+                notifier?.holdForAddresses(change, at: step.now)
+            } else {
+                notifier?.enqueue(change)
+            }
         }
         step.peer.leaderChanges = []
     }
