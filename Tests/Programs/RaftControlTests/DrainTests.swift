@@ -113,10 +113,40 @@ struct DrainTests {
         }
     }
 
+    @Test(
+        "a drain succeeds, but warns of another machine that is drained at the same time",
+        arguments: [false, true], [false, true])
+    func secondDrain(all: Bool, isOtherDrained: Bool) throws {
+        try withPeers(successor: Self.running) { peers in
+            peers.change {
+                $0.drained = []
+                $0.onQuery = { state, _, query in
+                    if query == .drain, isOtherDrained { state.drained = [2, 3] }
+                }
+            }
+            let output = CapturedOutput()
+            let context = try peers.context("drain 2 --timeout 20s", on: output)
+            if all {
+                _ = try Drain([NodeID(2)], context, context.makeClient()).vacateMachine()
+            } else {
+                #expect(try Command.drain.run(context) == .done)
+            }
+            let warning = """
+                raftctl: \(all ? "demo: " : "")warning: peer 3 is already drained, and the cluster \
+                has no majority without peers 2 and 3; stop or reboot only one machine at a time
+
+                """
+            #expect(output.errorText == (isOtherDrained ? warning : ""))
+        }
+    }
+
     @Test("draining a follower takes one request, and does not depend on the leader's service")
     func follower() throws {
         try withPeers(successor: Self.running) { peers in
-            peers.change { $0.command = Self.exited(1) }
+            peers.change {
+                $0.drained = []
+                $0.command = Self.exited(1)
+            }
             verify(
                 peers.transcript("drain 2 --timeout 2s"),
                 is: "peer 2 is drained; peer 1 leads term 4")

@@ -254,6 +254,17 @@ struct ClusterDetectionTests {
         try majority.gives(
             warning(", because peer 3 is down and peer 4 may not vote"), of: 5, silent: [3]
         ) { $0[3].mayVote = false }
+
+        try majority.gives("") { $0[1].isDrained = true }
+        try majority.gives("", of: 5) { $0[3].isDrained = true }
+        try majority.gives(
+            "peer 4 is already drained, and the cluster has no majority without peers 2 and 4, "
+                + "because peer 3 is down; stop or reboot only one machine at a time",
+            of: 5, silent: [3]
+        ) { $0[3].isDrained = true }
+        try majority.gives("peer 1 is already drained, and " + warning(""), of: 2) {
+            $0[0].isDrained = true
+        }
     }
 
     @Test("a recovery needs an undrain only if each of its peers that could lead is drained")

@@ -51,6 +51,10 @@ extension Command {
                 does not lead again until you run raftctl undrain, even after a restart. A drained
                 peer still votes. Without ID, the command drains this machine's peer.
 
+                Work on one machine at a time. drain warns if the cluster has no majority without
+                this machine and those that are already drained. The warning does not change the
+                exit status, so it does not stop a reboot that follows &&.
+
                 On the leader, drain first waits for a standby that is still warming up. After the
                 hand-over, it waits until the service is proven on another machine: it has passed
                 its health check and lasted 2 s or, without a check, has lasted 5 s. Without
@@ -106,10 +110,13 @@ extension Command {
         }
         let state = try context.fetchState(of: id, client)
         if let target { try drain.requireTrial(on: target, isLeader: state.isLeader) }
-        try drain.warnIfMajorityNeedsMachine()
-        if !state.isLeader {
+        if state.isLeader {
+            try drain.warnIfMajorityNeedsMachine()
+        } else {
             let reply = try context.withFreshDeadline.sendAndThrowIfRefused(
                 .drain, to: id, client)
+            // This follows the request, so that one of two simultaneous drains sees the other.
+            try drain.warnIfMajorityNeedsMachine()
             // The peer may have become leader since it reported its state.
             if reply.leader != id {
                 let machines = MachineNames(client.configuration)

@@ -73,6 +73,7 @@ struct Drain {
             let reason = view.reasonNotToStop(ids) ?? view.verdict.summaryWithCause
             throw CommandError("\(subjectAndVerb) drained, but \(reason)")
         }
+        try warnIfMajorityNeedsMachine(prefix: "\(view.cluster): ")
         return "\(subjectAndVerb) drained; \(machines.describe(newLeader))"
     }
 
@@ -92,13 +93,15 @@ struct Drain {
         if let reason { throw CommandError("nothing was drained, because \(reason)") }
     }
 
-    /// Prints a warning if the cluster would stop together with the drained machine.
-    func warnIfMajorityNeedsMachine() throws {
+    /// Prints a warning if the cluster would stop together with the drained machines.
+    ///
+    /// `prefix` names the cluster if the command drains several.
+    func warnIfMajorityNeedsMachine(prefix: String = "") throws {
         let view = try client.fetchClusterView(until: .now + .milliseconds(500)) {
             $0.isComplete || $0.majorityWarning(without: ids) == nil
         }
         guard let warning = view.majorityWarning(without: ids) else { return }
-        context.console.printNotice("warning: \(warning)")
+        context.console.printNotice("\(prefix)warning: \(warning)")
     }
 }
 

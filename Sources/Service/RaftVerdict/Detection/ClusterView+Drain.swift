@@ -27,8 +27,24 @@ extension ClusterView {
 
     /// Returns a warning if the other members are no majority without the given peers.
     ///
-    /// Unlike `reasonNotToStop`, it ignores what passes by itself, such as an election.
+    /// Unlike `reasonNotToStop`, it ignores what passes by itself, such as an election. It also
+    /// counts the members that are already drained, because their machines may go down at any time.
     package func majorityWarning(without ids: [NodeID]) -> String? {
+        let drained = members.filter { !ids.contains($0) && report(of: $0)?.isDrained == true }
+        let verb = drained.count == 1 ? "is" : "are"
+        let opening =
+            drained.isEmpty
+            ? "" : "\(machines.namesJoinedByAnd(drained)) \(verb) already drained, and "
+        if let loss = describeMajorityLoss(without: ids) {
+            let names = machines.namesJoinedByAnd(ids)
+            return "\(opening)\(loss); if you stop or reboot \(names) now, nobody can lead"
+        }
+        guard let loss = describeMajorityLoss(without: (ids + drained).sorted()) else { return nil }
+        return "\(opening)\(loss); stop or reboot only one machine at a time"
+    }
+
+    /// Says why there is no majority without the given peers, or returns `nil` if there is one.
+    private func describeMajorityLoss(without ids: [NodeID]) -> String? {
         let others = members.filter { !ids.contains($0) }
         let down = others.filter { report(of: $0) == nil }
         let abstaining = others.filter { report(of: $0)?.mayVote == false }
@@ -43,8 +59,7 @@ extension ClusterView {
         }
         let names = machines.namesJoinedByAnd(ids)
         let because = causes.isEmpty ? "" : ", because \(causes.joined(separator: " and "))"
-        return "the cluster has no majority without \(names)\(because); "
-            + "if you stop or reboot \(names) now, nobody can lead"
+        return "the cluster has no majority without \(names)\(because)"
     }
 
     /// Returns the drained peers among `ids` that could lead, if none of the others is willing to.
