@@ -260,6 +260,7 @@ struct UpdateTests {
     private func rollout(
         _ words: String = "", outdated: [UInt64] = [1, 2, 3], displaced: [UInt64] = [],
         _ responses: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)],
+        replacesCleanup: Bool = false,
         change: (inout StateReport) -> Void = { _ in }
     ) throws -> RolloutInstructions {
         let old = try file(files("").clusterFileText)
@@ -275,7 +276,7 @@ struct UpdateTests {
         let plan = try RolloutPlan(
             ownID: NodeID(1), view: view, file: file(files("; \(words)").clusterFileText),
             peersNeedingRestart: outdated.map { NodeID($0) }, hasService: true,
-            displacedPeers: displaced.map { NodeID($0) })
+            replacesCleanup: replacesCleanup, displacedPeers: displaced.map { NodeID($0) })
         return RolloutInstructions(name: "web", plan: plan)
     }
 
@@ -389,6 +390,46 @@ struct UpdateTests {
         #expect(
             instructions.abbreviated[0].hasPrefix(
                 "db2 join, db3 join, db3 restart, ready, restart, ready, drain db2"))
+    }
+
+    @Test("no step waits for readiness while a peer has a fault that its restart may correct")
+    func faultOfOldSettings() throws {
+        let faults: [(inout StateReport) -> Void] = [
+            { $0.command?.cleanupFailure = "exited with status 1" },
+            {
+                $0.command?.cleanupFailure = "exited with status 1"
+                $0.isDrained = $0.id == NodeID(3)
+            },
+            {
+                $0.command?.standby = .warming
+                $0.command?.reason = "exited with status 1"
+            },
+            {
+                $0.command?.addresses = "10.0.1.99"
+                $0.command?.hasStrayAddress = true
+            },
+        ]
+        let leader = "drain db2, undrain db2, wait, db2 restart, ready"
+        for addFault in faults {
+            let one = try rollout { if $0.id == NodeID(3) { addFault(&$0) } }
+            verify(
+                one.abbreviated[0],
+                is: "db2 join, db3 join, db3 restart, ready, restart, ready, \(leader)")
+            let both = try rollout { if !$0.isLeader { addFault(&$0) } }
+            verify(
+                both.abbreviated[0],
+                is: "db2 join, db3 join, restart, wait, db3 restart, ready, \(leader)")
+        }
+    }
+
+    @Test("the old leader restarts even if its drain makes the replaced cleanup fail")
+    func replacedCleanup() throws {
+        verify(
+            try rollout(replacesCleanup: true).abbreviated[0],
+            is: """
+                db2 join, db3 join, restart, ready, db3 restart, ready, drain db2, undrain db2, \
+                wait, db2 restart, ready
+                """)
     }
 
     @Test("if the leader leaves, every machine that may have taken over is drained in its turn")

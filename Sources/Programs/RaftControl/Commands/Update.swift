@@ -219,11 +219,13 @@ extension CommandContext {
             || earlierOutcome.isServiceOutdated
         let peersToRestart = setup.peersToRestart(
             replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
+        let running = old.withRunningService(on: facts)
+        let oldCleanup = running.service.options.cleanup
         let rolloutPlan = RolloutPlan(
             ownID: outcome.id, view: view, file: setup.configuration,
             peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty,
+            replacesCleanup: oldCleanup != nil && oldCleanup != files.service.options.cleanup,
             displacedPeers: addressUpdate.displacedPeers)
-        let running = old.withRunningService(on: facts)
         let rollout = RolloutInstructions(
             name: installation.paths.name, plan: rolloutPlan,
             isCheckWaived: arguments.has(.untriedCheck),

@@ -48,6 +48,9 @@ struct RolloutPlan {
     /// Whether the cluster has a service after the change.
     let hasService: Bool
 
+    /// Whether the update changes or removes the `--cleanup` with which the peers are running.
+    let replacesCleanup: Bool
+
     /// The peers with a new name or address that are down, or will be when the steps are run.
     let displacedPeers: [NodeID]
 
@@ -56,13 +59,14 @@ struct RolloutPlan {
 
     init(
         ownID: NodeID, view: ClusterView, file: ClusterConfiguration, peersNeedingRestart: [NodeID],
-        hasService: Bool, displacedPeers: [NodeID]
+        hasService: Bool, replacesCleanup: Bool, displacedPeers: [NodeID]
     ) {
         self.ownID = ownID
         self.view = view
         self.file = file
         self.peersNeedingRestart = peersNeedingRestart
         self.hasService = hasService
+        self.replacesCleanup = replacesCleanup
         self.displacedPeers = displacedPeers
         verdict = view.verdict
     }
@@ -175,6 +179,20 @@ struct RolloutPlan {
             || verdict.worstFinding(among: [.networkUnfit, .noSuccessor], about: id) != nil
     }
 
+    /// Returns whether a peer's old settings may keep the cluster from being ready, however many
+    /// other peers work.
+    private func blocksReadiness(_ id: NodeID) -> Bool {
+        verdict.worstFinding(among: [.cleanupFailed, .strayAddress], about: id) != nil
+            || view.report(of: id)?.command?.isWarmUpFailing == true
+    }
+
+    /// Whether a peer with the old settings may come to block readiness by giving up the service.
+    ///
+    /// That runs its old cleanup, and starts its old standby.
+    private var mayBlockReadinessAfterMove: Bool {
+        replacesCleanup || answeringPeers.contains(where: blocksReadiness)
+    }
+
     /// Returns the wait that precedes the restarts of the `remaining` peers, and so must not depend
     /// on them.
     ///
@@ -186,6 +204,7 @@ struct RolloutPlan {
         // It is a fault if only some of the peers have a service.
         let isMixed = hasService != (view.serviceName != nil) && !remaining.isEmpty
         guard canBecomeReady, !isMixed else { return .waitForLeader }
+        guard !remaining.contains(where: blocksReadiness) else { return .waitForLeader }
         let broken = remaining.filter(awaitsRepair)
         let working = eligiblePeers.filter { !broken.contains($0) }
         let hasLeaderAndSuccessor = working.count >= 2 && leader.map(broken.contains) != true
@@ -223,7 +242,8 @@ struct RolloutPlan {
         }
         // Repairs come early, because the cluster cannot be ready without them.
         let repaired = followers.filter { awaitsRepair($0) && eligiblePeers.contains($0) }
-        let order = (preferred + repaired + followers + due).distinct
+        let blocking = followers.filter(blocksReadiness)
+        let order = (preferred + blocking + repaired + followers + due).distinct
         let settling: [Step] = displacedPeers.isEmpty || order.isEmpty ? [] : [.waitForLeader]
         return draining(preferred, during: invitations + membershipSteps) + settling
             + order.indices.flatMap {
@@ -238,7 +258,8 @@ struct RolloutPlan {
     private func restartSteps(for id: NodeID, before remaining: [NodeID]) -> [Step] {
         let wait = wait(before: remaining)
         guard mustMoveService(awayFrom: id) else { return [.restart(id), wait] }
-        let steps: [Step] = [.drain(id), .undrain(id), wait, .restart(id), wait]
+        let waitAfterMove = mayBlockReadinessAfterMove ? .waitForLeader : wait
+        let steps: [Step] = [.drain(id), .undrain(id), waitAfterMove, .restart(id), wait]
         return id == leader && id == preferredPeer ? steps + [.transfer(to: id), wait] : steps
     }
 
