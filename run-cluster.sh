@@ -184,8 +184,12 @@ compile() {
     if [[ ! -t 1 ]]; then
         "${build[@]}" | hide_remarks >&2
     elif SHELL=$BASH script -qec true /dev/null </dev/null &>/dev/null; then
-        # script turns Ctrl-C into SIGTERM, but SwiftPM ends its compilers only after SIGINT.
-        SHELL=$BASH COLUMNS=${COLUMNS:-80} script -qefc "trap 'kill -INT \$!; wait' TERM; ${build[*]@Q} & wait \$!" \
+        # script turns Ctrl-C into SIGTERM, but SwiftPM ends its compilers only after SIGINT. Under
+        # swiftly, SwiftPM is a child of `swift`, and may have its own process group. So the signal goes
+        # to the terminal's foreground group (field 8 of stat), as that of a real Ctrl-C does.
+        # shellcheck disable=SC2016 # The shell under script expands these variables.
+        local interrupt='trap "" INT; read -ra stat </proc/$$/stat; kill -INT -- "-${stat[7]}"; wait'
+        SHELL=$BASH COLUMNS=${COLUMNS:-80} script -qefc "trap ${interrupt@Q} TERM; ${build[*]@Q} & wait \$!" \
             /dev/null </dev/null 2>/dev/null | hide_remarks
     else
         "${build[@]}"

@@ -153,6 +153,34 @@ time.sleep(60)
     wait((clone.directory / "interrupted").exists, "the build gets SIGINT")
 
 
+def ctrl_c_ends_a_build_that_is_the_child_of_a_proxy(clone):
+    """swiftly runs SwiftPM as its child. Some versions give that child its own process group and the terminal."""
+    (clone.directory / ".run/built").unlink()
+    started, interrupted = clone.directory / "started", clone.directory / "interrupted"
+    for has_own_group in (False, True):
+        (clone.directory / "swift").write_text(f"""#!{sys.executable}
+import os, signal, sys, time
+if os.fork():
+    os.wait()
+    sys.exit(1)
+if {has_own_group}:
+    signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+    os.setpgrp()
+    os.tcsetpgrp(1, os.getpid())
+signal.signal(signal.SIGINT, lambda *_: sys.exit(os.mkdir("interrupted")))
+os.mkdir("started")
+time.sleep(60)
+""")
+        command = "chmod +x swift; PATH=$PWD:$PATH script -qec ./run-cluster.sh /dev/null >/dev/null"
+        with subprocess.Popen(["bash", "-c", command], cwd=clone.directory, stdin=subprocess.PIPE) as terminal:
+            wait(started.exists, "the build begins", 30)
+            terminal.communicate(b"\x03", timeout=30)
+        check(terminal.returncode == 130, f"the script exits with {terminal.returncode}")
+        wait(interrupted.exists, f"the build gets SIGINT (own group: {has_own_group})")
+        started.rmdir()
+        interrupted.rmdir()
+
+
 def the_demo_shows_the_service_move(clone):
     output = clone.paste("./run-cluster.sh demo -- sleep 1d")
     moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
@@ -167,6 +195,7 @@ def main():
                  wrong_usage_starts_nothing, a_piped_build_shows_progress_and_errors_only_on_standard_error,
                  the_build_keeps_the_terminal_so_that_swift_test_can_reuse_it,
                  a_terminal_shows_progress_at_once_but_no_remark_and_ctrl_c_ends_the_build,
+                 ctrl_c_ends_a_build_that_is_the_child_of_a_proxy,
                  a_second_start_shows_a_leader_with_its_lease, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
