@@ -10,6 +10,7 @@ private struct Unit: UnitFacts {
     var traits = UnitTraits()
     var isGateOpen = true
     var isMainAlive = true
+    var startProcess: CInt? = 1
     var markers: [UnitMarker: String] = [:]
     var work = UnitWork()
 
@@ -46,7 +47,7 @@ private struct Unit: UnitFacts {
         var observation = UnitObservation(
             SystemdUnitState(words[0], words[1], hasJob: words.count > 2), traits)
         observation.mainProcess = 2
-        observation.startProcess = 1
+        observation.startProcess = startProcess
         observation.inspect(self)
         apply(work.record(observation, given: self))
     }
@@ -137,6 +138,21 @@ struct UnitWorkTests {
                 #expect(
                     [unit.has(.spared), stopped.has(.spared)] == expected, "\(state) \(processes)")
             }
+        }
+    }
+
+    @Test("an init script's daemon stays its only work when systemd forgets the start process")
+    func forgottenStartProcess() {
+        let cases: [(Unit.Process, states: [String], isEmptyEnough: Bool)] = [
+            (.daemon, [running], true), (.daemon, ["reloading reload", running], true),
+            (.daemon, ["activating start job"], false), (.server, [running], false),
+        ]
+        for (process, states, isEmptyEnough) in cases {
+            var unit = Unit(running, [process], \.remainsAfterExit)
+            unit.startProcess = nil
+            for state in states { unit.observe(state) }
+            unit.processes = []
+            #expect(unit.work.mayHaveWork(given: unit) != isEmptyEnough, "\(process) \(states)")
         }
     }
 

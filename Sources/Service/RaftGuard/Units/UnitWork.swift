@@ -62,9 +62,13 @@ package struct UnitWork: Sendable {
         let contents = observation.contents
         assert(!observation.state.hasEnded || contents == .init(), "an ended unit is not inspected")
         self.observation = observation
+        // After `daemon-reexec`, systemd no longer names the process by which a daemon is recognized.
+        let mayBeDaemon =
+            contents.processes == .other && observation.startProcess == nil
+            && observation.state.isActiveOrReloading
         var changes = updateConfinement(given: facts) {
             $0.traits = observation.traits
-            $0.hasDaemon = contents.processes == .daemon
+            $0.hasDaemon = contents.processes == .daemon || ($0.hasDaemon && mayBeDaemon)
         }
         changes += updateSparing(in: observation.state, given: facts)
         if hasDaemon, !facts.has(.daemon) { changes.append(.write(.daemon)) }
