@@ -168,6 +168,36 @@ struct FloatingAddressTests {
         }
     }
 
+    @Test("each burst announces every address, and each address comes first in some burst")
+    func announcementOrder() async {
+        await #expect(processExitsWith: .success) { try Self.checkAnnouncementOrder() }
+    }
+
+    private static func checkAnnouncementOrder() throws {
+        _ = try machine(eth0: ["10.0.1.1/24"])
+        let addresses = try ["10.0.1.7", "10.0.1.8", "10.0.1.9"].map(floating)
+        let frames = addresses.map {
+            AddressResolutionFrames(about: $0.address, from: [2, 0, 0, 0, 0, 1])
+        }
+        let announcements = Set(frames.map { $0.announcement(isRouter: false) })
+        let far = try #require(try RoutingSocket().lookUpInterface(named: "eth1"))
+        let socket = try EthernetSocket(receiving: frames[0].etherType, on: far.index)
+        let driver = try FloatingAddressDriver(addresses, announces: true)
+        _ = driver.addOrRenew()
+        var firstFrames: Set<[UInt8]> = []
+        // The probability that an address never comes first is below 1e-17.
+        for _ in 1...100 {
+            driver.announce()
+            let burst = try addresses.map { _ in
+                _ = try Poll.wait(for: [socket.descriptor], until: .now + .seconds(15))
+                return try #require(socket.receive())
+            }
+            try #require(Set(burst) == announcements)
+            firstFrames.insert(burst[0])
+        }
+        #expect(firstFrames == announcements)
+    }
+
     @Test("only a tunnel that leads to a peer is found, and the warning names its active unit")
     func tunnels() async {
         await #expect(processExitsWith: .success) {

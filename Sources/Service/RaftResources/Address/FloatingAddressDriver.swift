@@ -117,9 +117,11 @@ package final class FloatingAddressDriver {
 
     /// Announces the floating addresses to the local network.
     ///
-    /// A failure to send is ignored, like a lost frame.
+    /// A failure to send is ignored, like a lost frame. The order is random, because a router that
+    /// limits ARP drops the end of a burst, and would otherwise miss the same addresses each time.
     package func announce() {
-        for (held, placement) in held {
+        var generator = SystemGenerator()
+        for (held, placement) in held.shuffled(using: &generator) {
             let interface = placement.interface
             guard let hardwareAddress = interface.hardwareAddress else { continue }
             let frame = AddressResolutionFrames(about: held.address, from: hardwareAddress)
