@@ -217,6 +217,22 @@ struct SetupPlanTests {
         #expect(plan.steps.contains(.removeDropIn(gate)))
     }
 
+    @Test("after a failed check, init names the sysctl for each family of floating addresses")
+    func nonlocalBind() throws {
+        let ipv4 = "net.ipv4.ip_nonlocal_bind=1"
+        let ipv6 = "net.ipv6.ip_nonlocal_bind=1"
+        let cases = [
+            (["10.0.1.8", "10.0.1.9"], ipv4), (["fd00::9"], ipv6),
+            (["10.0.1.9", "fd00::9"], "\(ipv4) and \(ipv6)"),
+        ]
+        for (addresses, settings) in cases {
+            let service = try ServiceDefinition(
+                addresses.flatMap { ["--floating-ip", $0] } + ["--check-command", "false"])
+            let advice = try #require(service.adviceForMissingServer(cluster: "web"))
+            #expect(advice.contains("sysctl \(settings) on every machine"))
+        }
+    }
+
     @Test(
         "setup skips the trial run of a new health check if the check could not pass on this machine"
     )

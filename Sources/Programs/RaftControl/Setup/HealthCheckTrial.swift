@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftJSON
+internal import RaftPOSIX
 internal import RaftResources
 internal import RaftVerdict
 
@@ -111,7 +112,13 @@ extension ServiceDefinition {
     /// `--untried-check` would not help, because `init` still waits for the check to pass.
     func adviceForMissingServer(cluster: String) -> String? {
         guard kind == .address, let check = options.check else { return nil }
-        return "If your server cannot run before the address exists, run init without "
+        let settings = options.addresses.map {
+            "net.\($0.address.family == .ipv6 ? "ipv6" : "ipv4").ip_nonlocal_bind=1"
+        }
+        return "If your server binds the floating address, set the sysctl "
+            + "\(settings.distinct.joined(separator: " and ")) on every machine, with sysctl -w "
+            + "and in /etc/sysctl.d/raft.conf, and restart the server. "
+            + "If it still cannot run before the address exists, run init without "
             + "--check-command and --check-on. Once the server runs on every machine, run: "
             + "raftctl update \(cluster) --check-command \(check.shellQuoted)"
     }
