@@ -69,7 +69,8 @@ class Replacement(Start):
 
     def recipe(self):
         """The recipe's commands, each on one line."""
-        return "\n".join(self.manual.commands(RECIPE)).replace("&&\n", "&&").splitlines()
+        [chain] = self.manual.commands(RECIPE)
+        return chain.split(" && ")
 
     def cron_output(self):
         """What the manual's cron job prints on db1, and cron would therefore mail."""
@@ -134,8 +135,9 @@ def run_keepalived(site):
 def keepalived_outlasts_a_refused_check(site):
     first = site.hosts[0]
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
-    stop_spares, init, *_ = site.recipe()
-    site.type_line(first, stop_spares)
+    *stop_spares, init = site.recipe()[:3]
+    for line in stop_spares:
+        site.type_line(first, line)
     said = first.type(re.sub(r"'.*'", "false", init), status=1)
     check("the new health check fails" in said, said)
     first.type("systemctl is-active keepalived")
@@ -193,7 +195,10 @@ def go_back_to_keepalived(site):
     site.start_haproxy()
     wait(lambda: "health check fails" not in site.cron_output(), "all checks pass again", 30)
     site.run_printed_commands(first.type("raftctl update web db1"))
-    site.type(first, WAY_BACK)
+    # Every command has to succeed here, so the braces make no difference. failing_steps.py tests them.
+    for line in site.manual.commands(WAY_BACK):
+        if line != "}":
+            site.type_line(first, line.strip().removesuffix(" && {"))
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
 
 

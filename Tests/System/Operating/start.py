@@ -147,7 +147,7 @@ class Start:
             return "".join(self.type_line(host, loop[2].replace("$m", name)) for name in loop[1].split())
         if "ssh " in line and " && " in line:
             return "".join(self.type_line(host, part) for part in line.split(" && "))
-        if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (\S+) (.*)", line)):
+        if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (?:-n )?(\S+) (.*)", line)):
             # The default timeouts are too short for a machine that is building beside this test.
             return host.type(re.sub(r"^raftctl (transfer|state|history)", r"\g<0> --timeout 30s", line))
         given = host.enter("sh", "-c", remote[1]).stdout if remote[1] else ""
@@ -479,7 +479,7 @@ def start_over(start):
     wait(lambda: len({peer["commitIndex"] for peer in json.loads(first.type("raftctl state --json"))}) == 1,
          "all peers have the change")
     first.write("/root/rescue.json", start.manual.block(RESCUE, "json"))
-    start.type(first, RESCUE)
+    start.manual.compare_output(RESCUE, first.type("\n".join(start.manual.commands(RESCUE))))
     for host in start.hosts:
         start.type(host, START_OVER, "leave")
     start.type(first, START_OVER, "import")

@@ -147,9 +147,9 @@ def rescue(cluster, id, after_copy=""):
     file = json.loads(example(RESCUE, "{", "Recovery.md").replace("7999", port))
     file["peers"][0]["id"] = id
     cluster.write("rescue.json", json.dumps(file | {"cluster": cluster.name}))
-    block = example(RESCUE, "cp -a", "Recovery.md").replace("/var/lib/raft/web", f"data-{id}")
-    block = block.replace("\n", f"\n{after_copy}\n", 1)
-    subprocess.run(["bash", "-emc", "trap 'kill %1' ERR\n" + block.replace("vouch 1", f"vouch {id}")],
+    block = example(RESCUE, "mkdir rescue", "Recovery.md").replace("/var/lib/raft/web", f"data-{id}")
+    block = block.replace("(\n", f"{after_copy} (\n", 1)
+    subprocess.run(["bash", "-c", block.replace("vouch 1", f"vouch {id}")],
                    cwd=cluster.directory, check=True, timeout=60, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
@@ -170,7 +170,7 @@ def get_a_replaced_log_back(cluster):
     cluster.control("members", "--wait", "--timeout", "30s")
     check(cluster.path("data-2/log.replaced") in cluster.log(2), cluster.log(2))
     with open(os.path.join(MANUAL, "Recovery.md"), encoding="utf-8") as file:
-        rescue(cluster, 2, re.search(r"`(mv rescue/.*?)`\s+after the `cp`", file.read())[1])
+        rescue(cluster, 2, re.search(r"`(mv rescue/.*?)`\s+before the opening", file.read())[1])
     keys = [json.loads(line)["key"] for line in lines(cluster, "store.jsonl")]
     check(keys == ["last"], f"the copy has {keys}")
     check(cluster.control("keys").split() == ["later"], "the cluster is not touched")

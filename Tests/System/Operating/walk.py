@@ -281,8 +281,8 @@ def edit_the_file(walk):
 
 def rotate_the_key(walk):
     before = walk.keys()
-    for line in walk.manual.commands("Rotate a key"):
-        walk.first.type(line)
+    for step in "keygen", "1!G", "2,$d":
+        walk.type(walk.first, "Rotate a key", step)
         walk.reload_and_invite()
     wait(lambda: len(walk.keys()) == 1 and not walk.keys() & before, "all sign with the new key")
     check(all(len(host.read(KEYS).split()) == 1 for host in walk.hosts), "the old key is gone")
