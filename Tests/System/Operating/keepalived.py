@@ -185,6 +185,7 @@ def the_address_passes_over_a_dead_spare(site):
     site.mail.received.clear()
     site.moves(stop_haproxy)
     wait(lambda: f"Subject: {site.settles().name} is the leader" in site.mail.received, "the new leader sends a mail")
+    check({"From", "Date"} <= {line.partition(":")[0] for line in site.mail.received}, "it has the required headers")
     check(f"Subject: {spare.name} is the leader" not in site.mail.received, "a follower sends no mail")
     check(takeovers() == before, "the dead spare never gets the address")
     check(not site.watch.doubles, f"on two machines at once: {site.watch.doubles}")
