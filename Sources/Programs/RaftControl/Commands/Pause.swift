@@ -33,8 +33,8 @@ extension Command {
                 command needs the key file.
                 """,
             examples: [
-                "raftctl pause && systemctl stop app && migrate",
-                "systemctl start app && raftctl resume",
+                "raftctl pause && systemctl stop app && migrate &&",
+                "  systemctl start app && raftctl resume",
             ])
     ) { context in
         let (name, command) = try context.setPaused(true)
