@@ -227,7 +227,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         // Under `--check-on all`, nothing is starting, so clients feel even these failures.
         if isOnlyObserving || (isInGrace && nextFixedRateStart != nil) {
             isPassing = false
-            return .failing(inARow: 0, failure)
+            return .uncounted(failure)
         }
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }
@@ -237,7 +237,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         }
         isPassing = false
         if !isInGrace { consecutiveFailures += 1 }
-        return .failing(inARow: isInGrace ? 0 : consecutiveFailures, failure)
+        return isInGrace ? .uncounted(failure) : .failing(inARow: consecutiveFailures, failure)
     }
 
     /// Records a passed check, which resets the failure count.

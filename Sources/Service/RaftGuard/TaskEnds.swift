@@ -114,10 +114,16 @@ package enum HealthCheckResult: Hashable, Sendable {
     /// The check has failed `inARow` times in a row.
     ///
     /// The other associated values describe the most recent failure.
-    ///
-    /// Failures during the grace period are not counted. Such a failure is reported only to
-    /// withdraw an earlier pass, and `inARow` is then 0.
     case failing(inARow: UInt32, TaskFailure, output: String = "")
+
+    /// Returns a failure during a grace period or a pause, which must not move the service.
+    static func uncounted(_ failure: TaskFailure) -> Self { .failing(inARow: 0, failure) }
+
+    package var counts: Bool { self == .passing || countedFailures > 0 }
+
+    package var countedFailures: UInt32 {
+        if case .failing(let count, _, _) = self { count } else { 0 }
+    }
 }
 
 extension ProcessEnd: CustomStringConvertible {

@@ -28,19 +28,6 @@ struct CommandRun: Hashable, Sendable {
     var hasRequestedLead = false
     /// Whether the log already warns that the standby is taking a long time to ask to lead.
     var hasLoggedSlowWarmUp = false
-    /// Whether the health check has failed so often in a row that the guard process is stopping the
-    /// service.
-    var hasReachedCheckFailureLimit = false
-    /// Whether the current failures of the `--check-on all` check were counted as a failed run.
-    var hasCountedMachineCheck = false
-    /// Whether the health check has passed at least once during this run.
-    var hasPassedCheck = false
-    /// Whether the service has passed its health check, and that result still counts.
-    ///
-    /// The result is discarded when systemd restarts a unit, and when `raftctl pause` begins or
-    /// ends.
-    var hasCurrentCheckPass = false
-
     /// Whether a unit's main process has ended during the present silence of systemd.
     var hasLostMainProcess = false
     /// The end of the lease that was last sent to the guard process.
@@ -55,21 +42,11 @@ struct CommandRun: Hashable, Sendable {
     ///
     /// It is `nil` if no process is suspended.
     var suspendedProcess: UInt32?
-    /// The reason why the latest health check failed.
-    ///
-    /// It is `nil` unless the check is currently failing.
-    var checkFailure: String?
-    /// When the current series of failed health checks began, if there is a `checkFailure`.
-    private var checkFailureStart = Instant.zero
     private var isCleaningUp = false
     private var stopState = StopState.noDeadline
 
     /// How far a run of the service has progressed.
-    enum Stage: Hashable {
-        case starting
-        case running(isFailingCheck: Bool)
-        case stopping
-    }
+    enum Stage: Hashable { case starting, running, stopping }
 
     /// Whether `raftd` is waiting for a run to end, and whether that wait has timed out.
     private enum StopState: Hashable {
@@ -98,12 +75,12 @@ struct CommandRun: Hashable, Sendable {
     /// A number that identifies this run among all runs on this machine.
     var number: UInt64 { startOrderTime.microseconds }
 
-    /// The state of this run as it is reported to clients.
+    /// The state of this run, whatever its health check says.
     var state: CommandReport.State {
         switch stage {
         case _ where isStuck || isCleaningUp: .stopping
         case .starting: .starting
-        case .running(let isFailingCheck): isFailingCheck ? .failingCheck : .running
+        case .running: .running
         case .stopping: .stopping
         }
     }
@@ -120,16 +97,14 @@ struct CommandRun: Hashable, Sendable {
 
     /// A description for the operator of what keeps the service from working or from ending.
     ///
-    /// It is `nil` if no problem is known.
+    /// It is `nil` if no problem with its processes is known.
     var problem: String? {
         if case .overdue(let reason) = stopState {
             return "it was killed, but \(Self.describeSurvivingProcesses(reason))"
         }
-        if let suspendedProcess {
-            return
-                "process \(suspendedProcess) is stopped by a signal: run kill -CONT \(suspendedProcess) to let it continue"
+        return suspendedProcess.map {
+            "process \($0) is stopped by a signal: run kill -CONT \($0) to let it continue"
         }
-        return checkFailure
     }
 
     /// Returns a phrase saying that some processes of a killed service still exist.
@@ -137,25 +112,6 @@ struct CommandRun: Hashable, Sendable {
     /// The reason is appended unless it is empty.
     static func describeSurvivingProcesses(_ reason: String) -> String {
         "some of its processes are still there" + (reason.isEmpty ? "" : ": \(reason)")
-    }
-
-    /// When the health check began to fail, or `nil` if it is not failing.
-    var firstFailedCheck: Instant? { checkFailure == nil ? nil : checkFailureStart }
-
-    /// Records the result of a health check, which is `nil` for a pass.
-    mutating func recordCheck(failure: String?, at now: Instant) {
-        // The guard reports no failures during the grace period, so a service that has never passed
-        // has been failing since its start.
-        if checkFailure == nil { checkFailureStart = hasPassedCheck ? now : startOrderTime }
-        checkFailure = failure
-    }
-
-    /// Records that systemd is starting or restarting a unit, so that the service has to pass its
-    /// health check again.
-    mutating func markUnitActivating() {
-        process = nil
-        checkFailure = nil
-        hasCurrentCheckPass = false
     }
 
     /// Records that the service has ended, and that its clean-up is running or its remaining units

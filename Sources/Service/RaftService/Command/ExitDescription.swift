@@ -8,11 +8,7 @@ struct ExitDescription: Hashable, Sendable {
     /// The exit status as a shell reports it, or `nil` if no process has run.
     private(set) var status: UInt32?
 
-    /// Whether the run was stopped because its health check failed.
-    private(set) var hasFailedCheck = false
-
-    /// Whether the run ended because the guard process died.
-    private(set) var hasLostGuard = false
+    private(set) var reason: CommandEnd.RunEndReason?
 
     /// A hint for the operator, or `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
@@ -24,8 +20,7 @@ struct ExitDescription: Hashable, Sendable {
 
     init(_ end: CommandEnd) {
         status = end.exit?.shellExitStatus
-        hasFailedCheck = end.reason == .check
-        hasLostGuard = end.reason == .lostGuard
+        reason = end.reason
         if end.isInBackground { advice = "it goes into the background; start it in the foreground" }
         if !end.cause.isEmpty { advice = "it \(end.cause)" }
         unitFailure = end.unit.map {

@@ -56,10 +56,7 @@ extension LeaderCommand {
         let presentSince = addressPresentSince ?? now
         report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayAddressDelay
         report.holdsAddresses = holdsAddress || report.hasStrayAddress
-        guard let networkProblem else { return }
-        report.isUnfit = true
-        report.reason = networkProblem
-        if run == nil { report.state = .cannotStart }
+        report.isUnfit = networkProblem != nil
     }
 
     func addAddressMetrics(to text: inout PrometheusText) {

@@ -3,17 +3,8 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// The health of the service on this peer, including the check that every peer runs under
-// `--check-on all`.
+// The health of the service on this peer, by which the peers choose where it runs.
 extension LeaderCommand {
-    /// The state of the health check that runs on every peer under `--check-on all`.
-    struct MachineHealthCheck: Hashable {
-        /// The latest result that counts for this peer's fitness, or `nil` if there is none yet.
-        var result: HealthCheckResult?
-        /// The last term in which the check passed.
-        var lastPassingTerm = Term.zero
-    }
-
     /// Returns everything that this peer knows about whether the service works on its machine.
     func health<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> ServiceHealth {
         var health = history.health
@@ -26,8 +17,7 @@ extension LeaderCommand {
     /// Returns this peer's fitness, which tells the other peers how well the service would work
     /// here.
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
-        let lastPassingTerm = machineHealthCheck?.lastPassingTerm ?? .zero
-        var fitness = health(on: peer, at: now).fitness(lastPassingTerm: lastPassingTerm)
+        var fitness = health(on: peer, at: now).fitness(lastPassingTerm: check.lastPassingTerm)
         // A missing program is still worth a try, but here even a peer with a failure is better.
         if isStartBlockedBySystemd, networkProblem == nil { fitness = .unableToRunService(.stuck) }
         if now < history.unpreferredUntil || isSystemdSilent { fitness.mustNotPreempt = true }
@@ -41,13 +31,7 @@ extension LeaderCommand {
     private var blocker: ServiceHealth.Blocker? {
         if networkProblem != nil { return .network }
         if work == .stuck { return .stuck }
-        // A single failed check keeps a peer from getting the service, but is not enough to move a
-        // running service away.
-        if case .failing(let count, _, _) = machineHealthCheck?.result,
-            run == nil || count >= failureLimit
-        {
-            return .check
-        }
+        if check.barsPeer(hasRun: run != nil) { return .check }
         // A standby is retried on every peer, and counts as warming up until it starts.
         guard !settings.isStandby else { return nil }
         if startBlocker != nil { return .program }
@@ -72,10 +56,8 @@ extension LeaderCommand {
         guard let run, run.isLeaseConfirmed, now < run.leaseUntil else { return }
         switch run.state {
         case .running, .failingCheck:
-            let isChecked = settings.plan.check == nil || run.hasCurrentCheckPass
-            let hasProblem = run.problem != nil || blocker == .check
-            history.recordRunning(
-                since: run.startOrderTime, isHealthy: isChecked && !hasProblem, at: now)
+            let isHealthy = check.allowsProof && run.problem == nil
+            history.recordRunning(since: run.startOrderTime, isHealthy: isHealthy, at: now)
         case .starting: history.recordInactiveUnit(isPaused: isPaused, at: now)
         case .idle, .stopping, .backingOff, .cannotStart: break
         }
@@ -94,10 +76,10 @@ extension LeaderCommand {
         else { return }
         history.disqualify(in: node.durable.term, at: now)
     }
+}
 
-    /// How many health checks must fail in a row before the service is moved.
-    var failureLimit: UInt32 { settings.plan.check?.failures ?? 1 }
-
+// The results of the health check.
+extension LeaderCommand {
     /// Orders the guard process to start or stop the health check of `--check-on all`.
     ///
     /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
@@ -106,52 +88,53 @@ extension LeaderCommand {
         on peer: RaftServer<Machine>, _ step: inout ServiceStep
     ) {
         guard settings.checkScope == .all, guardState == .ready else { return }
-        if machineHealthCheck?.result == .passing {
-            machineHealthCheck?.lastPassingTerm = peer.node.durable.term
-        }
+        check.recordTerm(peer.node.durable.term)
         let isWanted = !peer.isWitness || peer.node.isLeader
-        guard isWanted != (machineHealthCheck != nil) else { return }
-        machineHealthCheck = isWanted ? MachineHealthCheck() : nil
-        if !isWanted { serverCondition = .unknown }
+        guard isWanted != check.isCheckingMachine else { return }
+        check.setCheckingMachine(isWanted)
         step.actions.guardOrders.append(.checkMachine(isWanted))
     }
 
-    /// Records and logs a result of the health check that runs under `--check-on all`.
-    mutating func handleMachineHealthResult(_ result: HealthCheckResult, _ step: inout ServiceStep)
-    {
-        guard machineHealthCheck != nil, !isCheckOff else { return }
-        let wasFailing = serverCondition.isFailing
-        serverCondition.record(result, at: step.now)
+    /// Records and logs a result under `--check-on all`.
+    mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep) {
+        guard check.isCheckingMachine, !check.isOff else { return }
         // The checked server may be down for days, and its failures must not fill the log.
-        var isLogged = true
-        var counts = !isPaused
-        if case .failing(let count, let failure, _) = result {
-            lastCheckFailure = failure
-            isLogged = count == 0 ? !wasFailing : count <= failureLimit
-            if count == 0 { counts = false }
+        let isRepetition =
+            result.counts ? result.countedFailures > check.failureLimit : check.condition.isFailing
+        if !isRepetition { step.log(.healthCheckFinished(settings, result)) }
+        guard check.recordMachineResult(result, at: step.now) else { return }
+        if blocker == .check, run?.isStandby == false, !check.hasRunReachedLimit {
+            check.markLimitReached()
+            history.recordFailedMachineCheck(at: step.now)
         }
-        if isLogged { step.log(.healthCheckFinished(settings, result)) }
-        if counts { countMachineHealthResult(result, at: step.now) }
+        applyToRun(result, at: step.now)
     }
 
-    /// Lets a result change this peer's fitness, which can move the address.
-    private mutating func countMachineHealthResult(_ result: HealthCheckResult, at now: Instant) {
-        machineHealthCheck?.result = result
-        if result == .passing { run?.hasCountedMachineCheck = false }
-        if blocker == .check, let run, !run.isStandby, !run.hasCountedMachineCheck {
-            self.run?.hasCountedMachineCheck = true
-            history.recordFailedMachineCheck(at: now)
-        }
-        applyHealthCheckResult(result, at: now)
+    /// Records and logs a result under `--check-on leader`, where the guard acts on it by itself.
+    mutating func handleRunCheckResult(_ result: HealthCheckResult, _ step: inout ServiceStep) {
+        guard run?.stage == .running, !isPaused else { return }
+        applyToRun(result, at: step.now)
+        if result.countedFailures == check.failureLimit { check.markLimitReached() }
+        step.log(.healthCheckFinished(settings, result))
     }
 
-    /// Whether the health check that is failing now, or that stopped the last run, took too long.
-    var hasCheckTimedOut: Bool {
-        guard lastCheckFailure == .tookTooLong else { return false }
-        if run?.checkFailure != nil || serverCondition.isFailing { return true }
-        // The last run does not explain a newer problem.
-        if case .cannotStart = phase { return false }
-        return lastExit.hasFailedCheck && run?.problem == nil
+    mutating func applyToRun(_ result: HealthCheckResult, at now: Instant) {
+        guard let run, run.stage == .running else { return }
+        let wasFailing = check.runCondition.isFailing
+        check.recordRunResult(result, start: run.startOrderTime, at: now)
+        if check.runCondition.isFailing != wasFailing { enterRunStage(.running, at: now) }
+    }
+
+    /// Begins or ends an outage in `raftctl history`, according to the check of `--check-on all`.
+    ///
+    /// The history ignores a report that it already has.
+    func reportCheckToHistory<Machine>(of peer: inout RaftServer<Machine>, at now: Instant) {
+        guard settings.checkScope == .all, isRunning, let term = run?.term else { return }
+        if let start = check.outageStart {
+            peer.report(.ended(.failed, in: term, at: now, firstFailedCheck: start))
+        } else if check.condition.isPassing || (check.isOff && check.condition == .unknown) {
+            peer.report(.started(in: term, at: now))
+        }
     }
 }
 

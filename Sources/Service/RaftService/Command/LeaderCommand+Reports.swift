@@ -24,7 +24,8 @@ extension LeaderCommand {
             return finishRunAfterGuardExit(&step)
         case .activating(run?.term):
             if run?.isStopping == false { enterRunStage(.starting, at: step.now) }
-            run?.markUnitActivating()
+            run?.process = nil
+            check.requireNewPass()
             advanceTrial(at: step.now)
         case .crashed(run?.term, let end):
             reportDowntime(after: .restartedBySystemd, to: &peer, at: step.now)
@@ -55,9 +56,8 @@ extension LeaderCommand {
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
             step.log(.processCannotBeKilled(settings.name, process, reason))
         case .checked(let result) where settings.checkScope == .all:
-            handleMachineHealthResult(result, &step)
-        case .checked where isPaused: break
-        case .checked(let result): handleHealthCheckResult(result, &step)
+            handleMachineCheckResult(result, &step)
+        case .checked(let result): handleRunCheckResult(result, &step)
         case .cleanupFailed(let failure): handleCleanupFailure(failure, &step)
         case .cleanupRetryEnded(let hasSucceeded):
             finishCleanupRetry(hasSucceeded: hasSucceeded, &step)
@@ -83,8 +83,7 @@ extension LeaderCommand {
     ) -> FailureReaction? {
         reportDowntime(after: .lostGuard, to: &peer, at: step.now)
         guardState = .starting
-        machineHealthCheck = nil
-        serverCondition.forgetPass()
+        check.loseGuard()
         isGuardPaused = false
         isFullGracePeriodOrdered = false
         failedCleanup?.endAttempt(at: step.now)
@@ -129,11 +128,9 @@ extension LeaderCommand {
         guard let run else { return }
         switch run.stage {
         case .starting:
-            enterRunStage(.running(isFailingCheck: false), at: step.now)
+            enterRunStage(.running, at: step.now)
             unkillableProcess = nil
-            if let result = machineHealthCheck?.result {
-                applyHealthCheckResult(result, at: step.now)
-            }
+            if let result = check.machineResult { applyToRun(result, at: step.now) }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -158,34 +155,5 @@ extension LeaderCommand {
         self.run?.suspendedProcess = process
         step.log(
             process.map { .commandSuspended(settings.name, $0) } ?? .commandResumed(settings.name))
-    }
-
-    /// Records and logs a result of the running service's health check.
-    ///
-    /// This method never orders a stop. After too many failures in a row, the guard process stops
-    /// the service by itself.
-    private mutating func handleHealthCheckResult(
-        _ result: HealthCheckResult, _ step: inout ServiceStep
-    ) {
-        guard case .running = run?.stage else { return }
-        applyHealthCheckResult(result, at: step.now)
-        if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
-            run?.hasReachedCheckFailureLimit = true
-        }
-        step.log(.healthCheckFinished(settings, result))
-    }
-
-    /// Marks the running service as healthy or failing, according to the result of a health check.
-    ///
-    /// If the service is not running, only the kind of the failure is remembered.
-    mutating func applyHealthCheckResult(_ result: HealthCheckResult, at now: Instant) {
-        if case .failing(_, let failure, _) = result { lastCheckFailure = failure }
-        guard case .running(let wasFailing) = run?.stage else { return }
-        let isFailing = result != .passing
-        if isFailing != wasFailing { enterRunStage(.running(isFailingCheck: isFailing), at: now) }
-        run?.recordCheck(failure: result.failure, at: now)
-        guard !isFailing else { return }
-        run?.hasPassedCheck = true
-        run?.hasCurrentCheckPass = true
     }
 }

@@ -122,7 +122,8 @@ extension LeaderCommand {
         guard let run, let cause = outcome.consequences.downtime else { return }
         // The wait for a silent systemd began when the units were found empty.
         let end = min(outcome == .lostSystemd ? phaseStartTime : now, run.leaseUntil)
-        peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: run.firstFailedCheck))
+        let firstFailure = check.runCondition.firstFailure
+        peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: firstFailure))
     }
 
     private func exitPolicy(after outcome: RunOutcome) -> ExitPolicy {
@@ -155,7 +156,7 @@ extension LeaderCommand {
     private func summary(of run: CommandRun) -> RunHistory.Run {
         var summary = RunHistory.Run(in: run.term, since: run.startOrderTime)
         summary.wasStopping = run.isStopping
-        summary.hasNeverPassedCheck = settings.plan.check != nil && !run.hasPassedCheck
+        summary.hasNeverPassedCheck = check.hasRunNeverPassed
         return summary
     }
 

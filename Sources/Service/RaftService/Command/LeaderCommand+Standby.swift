@@ -131,9 +131,7 @@ extension LeaderCommand {
 
     /// Returns the response that the service gets if it asks to lead at this time.
     func permissionToLead(at now: Instant) -> PermissionToLead {
-        guard let run, run.state != .stopping, !run.hasReachedCheckFailureLimit else {
-            return .fenced
-        }
+        guard let run, run.state != .stopping, !check.hasRunReachedLimit else { return .fenced }
         // Without `--standby`, the guard starts the service only under a lease, so there is no
         // confirmation to wait for.
         guard run.isLeaseConfirmed || !settings.isStandby else { return .notYet }
@@ -145,7 +143,7 @@ extension LeaderCommand {
         -> Fitness.ServiceReadiness
     {
         guard settings.checkScope == .leader else {
-            return isPaused || machineHealthCheck?.result == .passing ? .ready : .warming
+            return check.isMachineReady ? .ready : .warming
         }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.avoidsLeadership(at: now) else { return .warming }
@@ -153,32 +151,25 @@ extension LeaderCommand {
         return isReady ? .ready : .warming
     }
 
-    /// Returns the state of the service for clients such as `raftctl`.
+    /// Adds the state of the standby to a report for clients.
     ///
     /// A standby (a service that runs without a lease) is reported as `idle`, with its details in a
     /// separate field. Older releases of `raftctl` have no better state for it, and it must not
     /// trigger alerts about the service.
-    func makeCommandReport<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport
-    {
-        var report = makeBaseReport(given: peer.node, isWanted: peer.wantsWork, at: now)
-        report.reportedHealth = peer.addingRecentRuns(to: health(on: peer, at: now))
-        // For clients, a unit is stuck as soon as its stop has outlasted the lease.
-        if report.failing == .stuck { report.reportedHealth?.blocker = .stuck }
-        // Nor can a spare take over while its check fails in the start period after a pause.
-        if run == nil, serverCondition.isFailing, report.health.blocker == nil {
-            report.reportedHealth?.blocker = .check
-        }
-        guard settings.isStandby, !peer.isWitness else { return report }
+    func addStandbyStatus<Machine>(
+        to report: inout CommandReport, on peer: RaftServer<Machine>, at now: Instant
+    ) {
+        guard settings.isStandby, !peer.isWitness else { return }
         guard run?.isLeaseConfirmed != true else {
             report.standby = .answered
-            return report
+            return
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle {
             report.timeUntilRestart = max(.zero, history.backoffEnd - now)
         }
         switch phase {
-        case .backingOff where !history.wasLastRunStandby: return report
+        case .backingOff where !history.wasLastRunStandby: return
         case .backingOff:
             let status = lastExit.status.map { " with status \($0)" } ?? ""
             report.reason = report.reason ?? "the standby exited\(status)"
@@ -186,7 +177,6 @@ extension LeaderCommand {
         case .idle, .ordered: break
         }
         report.state = .idle
-        return report
     }
 
     func addStandbyMetrics(_ report: CommandReport, to text: inout PrometheusText) {

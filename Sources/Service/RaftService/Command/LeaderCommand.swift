@@ -23,8 +23,8 @@ internal import RaftServer
 /// Suppose that peer 1 leads term 5 with `--on-exit resign`, and its service stops responding.
 ///
 /// 1. The guard runs the check, and reports each failure as `.checked(.failing)`.
-///    `handleGuardReport` passes the result to `handleHealthCheckResult`, which marks the run as
-///    failing. Peer 1 keeps leading.
+///    `handleGuardReport` passes the result to `handleRunCheckResult`, which records it in the
+///    `HealthCheckState`. Peer 1 keeps leading.
 /// 2. After three failures in a row (the default), the guard stops the service without waiting for
 ///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
 /// 3. That end has the `RunOutcome` `.failedCheck`. `finishRun` records it in the `history`, which
@@ -38,7 +38,7 @@ internal import RaftServer
 ///    service. If no follower qualifies, peer 1 keeps leading and restarts the service after the
 ///    backoff.
 ///
-/// With `--check-on all`, the guard only reports the results, and `handleMachineHealthResult`
+/// With `--check-on all`, the guard only reports the results, and `handleMachineCheckResult`
 /// receives them. Enough failures lower this peer's `fitness`, the `RaftServer` plans a hand-over
 /// if a follower is fitter, and `syncPeerAndService` orders the stop.
 struct LeaderCommand: Hashable, Sendable {
@@ -48,6 +48,7 @@ struct LeaderCommand: Hashable, Sendable {
     private(set) var phaseStartTime: Instant
     var guardState = GuardState.starting
     var history: RunHistory
+    var check: HealthCheckState
     var lastExit = ExitDescription()
     /// The start failure that was logged last, so that retries do not log the same failure again.
     var loggedStartFailure: StartFailure?
@@ -79,13 +80,6 @@ struct LeaderCommand: Hashable, Sendable {
     var pendingNetworkProblem: PendingNetworkProblem?
     /// Whether the guard process has reported that it holds the floating addresses on this machine.
     var holdsAddress = false
-    /// The state of the health check that every peer runs under `--check-on all`.
-    ///
-    /// It is `nil` unless the guard process has been ordered to run that check.
-    var machineHealthCheck: MachineHealthCheck?
-    var serverCondition = ServerCondition.unknown
-    /// How the health check last failed, even if it has passed since then.
-    var lastCheckFailure: TaskFailure?
     /// Since when a floating address has been present on this machine, or `nil` if none is present.
     ///
     /// The time is reset whenever the guard process adds or removes the addresses.
@@ -100,7 +94,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// Whether the guard has reported that systemd does not answer.
     var isSystemdSilent = false
     /// Whether the operator has paused this peer's management of the service with `raftctl pause`.
-    var isPaused = false
+    var isPaused: Bool { check.isPaused }
     /// Whether the service's units were active when the last run began to end.
     var hasLastRunEndedWhileActive = false
     /// Whether the current guard process has been ordered to pause.
@@ -150,6 +144,7 @@ struct LeaderCommand: Hashable, Sendable {
         phaseStartTime = now
         lastStartCheck = now
         history = RunHistory(hasCheck: settings.plan.check != nil)
+        check = HealthCheckState(settings.plan.check, on: settings.checkScope)
     }
 
     /// The run of the service that was ordered and has not ended, or `nil` if there is none.
@@ -159,6 +154,9 @@ struct LeaderCommand: Hashable, Sendable {
         get { if case .ordered(let run) = phase { run } else { nil } }
         set { if let newValue { phase = .ordered(newValue) } }
     }
+
+    /// Whether a run has become active, and has not begun to end.
+    var isRunning: Bool { run?.state == .running }
 
     /// Whether the service or its clean-up has processes that cannot be killed.
     ///
@@ -197,6 +195,7 @@ struct LeaderCommand: Hashable, Sendable {
     mutating func enterPhase(_ next: Phase, at now: Instant) {
         phase = next
         phaseStartTime = now
+        check.forgetRun()
     }
 
     mutating func enterRunStage(_ stage: CommandRun.Stage, at now: Instant) {
@@ -224,7 +223,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// Normally the restart backoff must be over, and the leases of all earlier leaders must have
     /// expired. The result is then `nil` if this peer does not lead. A new standby runs without a
     /// lease, so it waits only for the backoff, on any peer.
-    private func earliestServiceStart(given node: RaftNode) -> Instant? {
+    func earliestServiceStart(given node: RaftNode) -> Instant? {
         guard !settings.isStandby || run != nil else { return history.backoffEnd }
         return node.leaseFreeFrom.map { max(history.backoffEnd, $0) }
     }
@@ -329,18 +328,11 @@ extension LeaderCommand {
         step.actions.guardOrders.append(.stop(by: limit))
     }
 
-    /// Tells the guard process when `raftctl pause` begins or ends, after which no decision relies
-    /// on an earlier result of the health check.
+    /// Tells the guard process when `raftctl pause` begins or ends.
     mutating func setPaused(_ isPaused: Bool, _ step: inout ServiceStep) {
         if isPaused != self.isPaused {
-            self.isPaused = isPaused
-            if run?.state == .failingCheck {
-                enterRunStage(.running(isFailingCheck: false), at: step.now)
-            }
-            run?.checkFailure = nil
-            run?.hasCurrentCheckPass = false
-            machineHealthCheck?.result = nil
-            if isCheckOff { serverCondition.forgetPass() }
+            if isRunning, check.runCondition.isFailing { enterRunStage(.running, at: step.now) }
+            check.setPaused(isPaused)
         }
         guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused
@@ -380,93 +372,5 @@ extension LeaderCommand {
         guard !isStuck else { return }
         run?.markStuck(because: reason)
         step.log(.commandSurvivedKill(settings.name, reason))
-    }
-}
-
-// Reports for clients.
-extension LeaderCommand {
-    /// Returns the state of the service on this peer for clients such as `raftctl`, without the
-    /// details of a standby.
-    func makeBaseReport(given node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
-        let nextTry =
-            isWanted ? earliestServiceStart(given: node).map { max(.zero, $0 - now) } : nil
-        var report = CommandReport(
-            state: .idle, timeInState: now - phaseStartTime, exits: history.exits,
-            lastStatus: lastExit.status.map { UInt64($0) }, reason: unkillableProcess)
-        report.cleanupFailure = failedCleanup?.problem
-        report.failedCheck = lastExit.hasFailedCheck
-        // A process that survives matters more, and a standby's end explains no failed run.
-        report.hasLostGuard =
-            lastExit.hasLostGuard && unkillableProcess == nil && !history.wasLastRunStandby
-        report.hasCheckTimedOut = hasCheckTimedOut
-        interruptions.addSummary(to: &report, node.timing, at: now)
-        report.mayEscape = settings.mayEscape
-        report.isSystemdSilent = isSystemdSilent
-        report.unit = settings.unit
-        switch phase {
-        case .idle:
-            guard case .cannotStart(let failure) = guardState else { break }
-            report.state = .cannotStart
-            report.reason = "\(failure)"
-        case .ordered(let run):
-            report.state = run.state
-            report.processID = run.process.map { UInt64($0) }
-            if isPaused, run.state == .starting { report.state = .idle }
-            report.reason =
-                run.problem ?? unkillableProcess ?? socketProblem.map { "it has no socket: \($0)" }
-            report.isUnchecked =
-                settings.plan.check != nil && !run.isStandby && !run.hasCurrentCheckPass
-            report.mayBeDown =
-                run.hasLostMainProcess && run.state == .running && !run.hasCurrentCheckPass
-            report.failures = history.consecutiveFailures(runningSince: run.startOrderTime, at: now)
-        case .backingOff:
-            report.state = .backingOff
-            report.timeUntilRestart = nextTry
-            report.reason = unkillableProcess ?? lastExit.advice
-            if unkillableProcess == nil { report.unitFailure = lastExit.unitFailure }
-        case .cannotStart(let failure):
-            report.state = .cannotStart
-            report.timeUntilRestart = nextTry
-            report.reason = "\(failure)"
-        }
-        report.failing = node.host.fitness.reason
-        report.passOverReason = passOverReason(given: node)
-        // A unit that is still executing its `ExecStop=` may overlap with the service on the next
-        // leader.
-        if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
-            report.failing = .stuck
-        }
-        addInspectionFindings(to: &report)
-        addServerCondition(to: &report, at: now)
-        addFloatingAddressStatus(to: &report, at: now)
-        return report
-    }
-
-    func addMetrics(_ report: CommandReport, to text: inout PrometheusText) {
-        // `failing-check` pages after a minute, but planned work gets the five of `RaftOutage`.
-        let state = isPaused && report.state == .failingCheck ? .running : report.state
-        text.addStateGauge(
-            "raft_command_state", "What the guarded command is doing.", "state",
-            CommandReport.State.allCases, state)
-        text.addCounter(
-            "raft_command_exits_total",
-            "How often the service ended by itself, not counting a standby before its answer.",
-            report.exits - history.standbyExits)
-        text.addCounter(
-            "raft_command_interruptions_total",
-            "How often an expired lease has stopped the service on this peer.", interruptions.total)
-        text.addGauge(
-            "raft_command_last_status", "The last exit status of the service; -1 before the first.",
-            report.lastStatus.map { "\($0)" } ?? "-1")
-        text.addGauge(
-            "raft_command_next_try_seconds",
-            "How long until the guarded command is started again; 0 if no restart is planned.",
-            (report.timeUntilRestart ?? .zero).inSeconds)
-        text.addGauge(
-            "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
-            run?.suspendedProcess == nil ? "0" : "1")
-        text.addGauge(
-            "raft_cleanup_failed", "Whether the cleanup has failed, and is being retried.",
-            report.cleanupFailure == nil ? "0" : "1")
     }
 }

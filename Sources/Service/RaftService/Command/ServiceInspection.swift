@@ -101,9 +101,5 @@ extension LeaderCommand {
         if run == nil, startBlocker == nil {
             report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: 120)
         }
-        // If a start has already failed, the report has a more precise reason.
-        guard let startBlocker, report.state != .cannotStart else { return }
-        report.state = .cannotStart
-        report.reason = startBlocker.truncated(toBytes: 120)
     }
 }

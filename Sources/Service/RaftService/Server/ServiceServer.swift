@@ -210,7 +210,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndService(_ step: inout ServiceStep) {
-        command?.reportServerCondition(to: &peer, at: step.now)
+        command?.reportCheckToHistory(of: &peer, at: step.now)
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stopService(&step)
         }
@@ -300,7 +300,7 @@ extension ServiceServer {
             command.addMetrics(report, to: &text)
             command.addStandbyMetrics(report, to: &text)
             command.addAddressMetrics(to: &text)
-            command.addServerMetrics(to: &text)
+            command.addCheckMetrics(to: &text)
         }
         notifier?.addMetrics(to: &text)
         return text

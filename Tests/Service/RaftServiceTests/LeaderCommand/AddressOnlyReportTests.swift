@@ -7,7 +7,7 @@ import Testing
 @testable import RaftService
 
 @Suite("What a peer reports if only the address moves")
-struct ServerConditionTests {
+struct AddressOnlyReportTests {
     private let plain = settings(asRoot: false)
     private let root = settings(asRoot: true)
     private let serve = CommandEvent.all(.orderChecks, .pass, .start)
@@ -82,7 +82,7 @@ struct ServerConditionTests {
             }
             return Rig.list([change?.commandAge.map { _ in "served" }] + (lengths ?? []))
         }
-        let tell = CommandEvent.call { $0.reportServerCondition(to: &$1, at: $2.now) }
+        let tell = CommandEvent.call { $0.reportCheckToHistory(of: &$1, at: $2.now) }
         let fail = CommandEvent.all(.wait(1_000), .fail(0), tell)
         let pass = CommandEvent.all(.wait(1_000), .pass, tell)
         gaps.expect(plain, [serve, tell, fail, fail, pass], "served")

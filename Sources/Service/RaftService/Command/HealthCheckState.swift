@@ -1,0 +1,217 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftWire
+
+/// Everything that `raftd` remembers about the results of the health check.
+///
+/// It answers two questions, each in an extension below: what counts for a decision, and what the
+/// service's clients see. The guard has its own `HealthCheckSchedule`, because it must act even
+/// while `raftd` hangs. It reports each failure, but only the first pass in a row.
+///
+/// Suppose that only the address moves (`--check-on all`), and that the operator pauses peer 1 and
+/// stops nginx there. With the default settings:
+///
+/// 1. The `condition` becomes `failing`, so `raftctl check` fails. From the third failure on, the
+///    history has an outage. No failure counts, so peer 1 keeps the address.
+/// 2. `resume` begins a grace period of 10 s, in which failures still do not count.
+/// 3. The failures at 10, 11 and 12 s count. Then `barsPeer` is true, and the address moves.
+///
+/// A pause turns any other check off. Under `--check-on leader`, the run is then unchecked until a
+/// check passes after `resume`. Otherwise, the guard stops it at 12 s, and `--on-exit` applies.
+struct HealthCheckState: Hashable, Sendable {
+    /// What a series of results says about the service.
+    enum Condition: Hashable, Sendable {
+        case unknown
+        case passing(since: Instant)
+        case failing(since: Instant, times: Int, error: String)
+    }
+
+    /// The results that count for the current run, and are forgotten when it ends.
+    private struct Run: Hashable {
+        /// A pass is outdated after a pause or the restart of a unit, but not after a failure.
+        enum Pass { case never, outdated, current }
+
+        var condition = Condition.unknown
+        var pass = Pass.never
+        var hasReachedLimit = false
+    }
+
+    /// The results of `--check-on all` that count for this peer's fitness, and outlive its runs.
+    private struct Machine: Hashable {
+        var result: HealthCheckResult?
+        var lastPassingTerm = Term.zero
+    }
+
+    private let plan: HealthCheckPlan?
+    private let scope: HealthCheckScope
+    private(set) var isPaused = false
+    private var run = Run()
+    /// This is `nil` unless the guard has been ordered to check the machine.
+    private var machine: Machine?
+    /// What all results of `--check-on all` say, whether or not they count.
+    private(set) var machineCondition = Condition.unknown
+    /// Whether the last failure was a timeout, even if the check has passed since then.
+    private(set) var wasLastFailureTimeout = false
+
+    init(_ plan: HealthCheckPlan?, on scope: HealthCheckScope) {
+        self.plan = plan
+        self.scope = scope
+    }
+
+    var failureLimit: UInt32 { plan?.failures ?? 1 }
+    var isCheckingMachine: Bool { machine != nil }
+
+    /// Whether a pause has turned the check off.
+    var isOff: Bool {
+        guard isPaused, let plan else { return false }
+        return scope == .leader || plan.runsAsRoot
+    }
+
+    private func assertInvariants() {
+        assert(scope == .all || machine == nil, "only --check-on all checks a machine")
+        assert(!isPaused || machine?.result == nil, "nothing counts for a paused machine")
+        assert(!isPaused || run.condition == .unknown, "nothing counts for a paused run")
+        assert(!isOff || !condition.isPassing, "a pass needs a check that could withdraw it")
+    }
+}
+
+// The transitions.
+extension HealthCheckState {
+    /// Records a result of `--check-on all`, and returns whether it counts.
+    mutating func recordMachineResult(_ result: HealthCheckResult, at now: Instant) -> Bool {
+        defer { assertInvariants() }
+        recordKindOfFailure(result)
+        machineCondition.record(result, at: now)
+        guard !isPaused, result.counts else { return false }
+        machine?.result = result
+        if result == .passing { run.hasReachedLimit = false }
+        return true
+    }
+
+    /// Records a result for the running service, whose start was ordered at `start`.
+    mutating func recordRunResult(_ result: HealthCheckResult, start: Instant, at now: Instant) {
+        recordKindOfFailure(result)
+        if result == .passing { run.pass = .current }
+        // The guard reports no failures during the grace period, so a service that has never passed
+        // has been failing since its start.
+        run.condition.record(result, at: run.pass == .never ? start : now)
+        assertInvariants()
+    }
+
+    mutating func markLimitReached() { run.hasReachedLimit = true }
+
+    /// Makes the run pass its check again, as after the restart of a unit.
+    mutating func requireNewPass() {
+        run.condition = .unknown
+        if run.pass == .current { run.pass = .outdated }
+    }
+
+    mutating func forgetRun() { run = Run() }
+
+    /// Begins or ends a pause, after which no earlier result counts.
+    mutating func setPaused(_ isPaused: Bool) {
+        assert(isPaused != self.isPaused, "the guard repeats a pass only after a change")
+        self.isPaused = isPaused
+        requireNewPass()
+        machine?.result = nil
+        if isOff { machineCondition.forgetPass() }
+        assertInvariants()
+    }
+
+    mutating func setCheckingMachine(_ isOn: Bool) {
+        machine = isOn ? Machine() : nil
+        if !isOn { machineCondition = .unknown }
+        assertInvariants()
+    }
+
+    mutating func recordTerm(_ term: Term) {
+        if machine?.result == .passing { machine?.lastPassingTerm = term }
+    }
+
+    mutating func loseGuard() {
+        machine = nil
+        machineCondition.forgetPass()
+    }
+
+    private mutating func recordKindOfFailure(_ result: HealthCheckResult) {
+        guard case .failing(_, let failure, _) = result else { return }
+        wasLastFailureTimeout = failure == .tookTooLong
+    }
+}
+
+// What counts for a decision.
+extension HealthCheckState {
+    /// Returns whether the check of `--check-on all` makes this peer unfit to lead.
+    ///
+    /// One failure keeps the address from coming here, but only the limit moves it away.
+    func barsPeer(hasRun: Bool) -> Bool {
+        guard case .failing(let count, _, _) = machine?.result else { return false }
+        return !hasRun || count >= failureLimit
+    }
+
+    /// The latest result of `--check-on all` that counts, with which a new run begins.
+    var machineResult: HealthCheckResult? { machine?.result }
+    var isMachineReady: Bool { isPaused || machine?.result == .passing }
+    var lastPassingTerm: Term { machine?.lastPassingTerm ?? .zero }
+
+    /// Whether the current run may become proven, as far as the check is concerned.
+    var allowsProof: Bool { plan == nil || run.condition.isPassing }
+    var hasRunNeverPassed: Bool { plan != nil && run.pass == .never }
+    var hasRunReachedLimit: Bool { run.hasReachedLimit }
+}
+
+// What the service's clients see, for the reports, the metrics and the history.
+extension HealthCheckState {
+    /// Whether the service works on this machine, according to the check.
+    var condition: Condition { scope == .all ? machineCondition : run.condition }
+
+    /// The condition by which the end of the current run is explained and dated.
+    var runCondition: Condition { run.condition }
+
+    /// When the first check failed, once enough have failed in a row to be an outage.
+    var outageStart: Instant? {
+        guard case .failing(let since, let times, _) = condition else { return nil }
+        return times >= failureLimit ? since : nil
+    }
+
+    /// Returns whether a pass is still awaited.
+    func isUnchecked(hasRun: Bool) -> Bool {
+        switch machineCondition {
+        case .unknown: isCheckingMachine || (hasRun && plan != nil && run.pass != .current)
+        // After `resume`, `wait --ready` must not rely on a pass from before the operator's work.
+        case .passing: !isMachineReady
+        case .failing: false
+        }
+    }
+
+    /// Returns `nil` if this peer has nothing to check.
+    func reportedState(hasRun: Bool) -> CommandReport.CheckState? {
+        let isDue = scope == .all ? isCheckingMachine : hasRun && plan != nil
+        return switch condition {
+        case _ where isOff: .off
+        case .unknown: isDue ? .pending : nil
+        case .passing: .passing
+        case .failing: .failing
+        }
+    }
+}
+
+extension HealthCheckState.Condition {
+    var isPassing: Bool { if case .passing = self { true } else { false } }
+    var isFailing: Bool { error != nil }
+    var error: String? { if case .failing(_, _, let error) = self { error } else { nil } }
+    var firstFailure: Instant? { if case .failing(let since, _, _) = self { since } else { nil } }
+
+    fileprivate mutating func record(_ result: HealthCheckResult, at now: Instant) {
+        switch (self, result.failure) {
+        case (.passing, nil): break
+        case (_, nil): self = .passing(since: now)
+        case (.failing(let since, let times, _), let error?):
+            self = .failing(since: since, times: times + 1, error: error)
+        case (_, let error?): self = .failing(since: now, times: 1, error: error)
+        }
+    }
+
+    /// Forgets a pass that no check could withdraw, whereas a failure lasts until a check passes.
+    fileprivate mutating func forgetPass() { if isPassing { self = .unknown } }
+}
