@@ -34,6 +34,8 @@ extension Guard {
             discardMachineCheck(at: now, &actions)
         }
         machineChecks?.setMachineChecksPaused(isPaused, at: now)
+        // A pause also ends when another peer leads, and a spare has no clients.
+        if !isPaused, run != nil { machineChecks?.beginExtraChecks(at: now) }
     }
 
     private mutating func discardMachineCheck(at now: Instant, _ actions: inout [GuardAction]) {

@@ -193,6 +193,9 @@ extension GuardPlan {
 
 /// The timing and the failure limit of the service's health check.
 package struct HealthCheckPlan: Hashable, Sendable {
+    /// How long the guard and `raftctl resume` look for an early pass under `--check-on all`.
+    package static let extraChecksAfterResume = Duration.seconds(2)
+
     /// The interval between two checks.
     package let interval: Duration
 

@@ -48,6 +48,11 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private var nextFixedRateStart: Instant?
     private var consecutiveFailures: UInt32 = 0
 
+    /// Until when extra checks may start, which look for a pass right after `raftctl resume`.
+    private var extraChecksEnd = Instant.zero
+    private var isExtraCheck = false
+    private static let extraCheckInterval = Duration.milliseconds(200)
+
     /// Whether the last result that was reported to `raftd` is a pass.
     private var isPassing = false
 
@@ -108,8 +113,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Creates the schedule for checks that test the machine whether or not it leads (`--check-on
     /// all`).
     ///
-    /// These checks begin immediately, have no grace period, and keep their rate even if they are
-    /// slow.
+    /// These checks begin immediately, and keep their rate even if they are slow. They have a grace
+    /// period only after a pause.
     init(ofMachine plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
         graceEndTime = now
@@ -142,6 +147,16 @@ struct HealthCheckSchedule: Hashable, Sendable {
         nextFixedRateStart = now + plan.interval
         // `raftd` needs a new pass before it calls this peer ready.
         isPassing = false
+    }
+
+    /// Checks at once, and briefly repeats that until a check passes, without moving a regular check.
+    ///
+    /// With `--check-interval 5s`, a server that the operator has just started would otherwise be
+    /// reported as down for 5 s. It may still be starting, so an extra failure is ignored, and an
+    /// extra pass does not end the grace period.
+    mutating func beginExtraChecks(at now: Instant) {
+        extraChecksEnd = now + HealthCheckPlan.extraChecksAfterResume
+        if case .waiting = phase { phase = .waiting(until: now) }
     }
 
     /// Makes the current grace period last its full length, even if a check passes.
@@ -177,16 +192,36 @@ struct HealthCheckSchedule: Hashable, Sendable {
         detectMachineSuspension(at: now)
         switch phase {
         case .waiting(let until) where now >= until && !isDisabled:
-            phase = .running(timeoutAt: now + plan.timeout, nextWakeUp: now + wakeUpInterval)
-            wasMachineSuspended = false
-            isOutdated = false
-            if nextFixedRateStart != nil { nextFixedRateStart = now + plan.interval }
+            startCheck(at: now)
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
-            phase = .killed(next: now + plan.interval)
+            // An extra check that cannot be killed counts when the regular one would have timed out.
+            let regularLimit = isExtraCheck ? nextFixedRateStart.map { $0 + plan.timeout } : nil
+            phase = .killed(next: max(now + plan.interval, regularLimit ?? now))
             return .kill(recordFailure(.tookTooLong, at: now))
         case .waiting, .running, .killed: return .nothing
         }
+    }
+
+    private mutating func startCheck(at now: Instant) {
+        var limit = now + plan.timeout
+        if let regularStart = nextFixedRateStart {
+            isExtraCheck = now < regularStart
+            if isExtraCheck {
+                limit = min(limit, regularStart)
+            } else {
+                nextFixedRateStart = now + plan.interval
+            }
+        }
+        phase = .running(timeoutAt: limit, nextWakeUp: now + wakeUpInterval)
+        wasMachineSuspended = false
+        isOutdated = false
+    }
+
+    private func nextStart(after now: Instant) -> Instant {
+        let regular = nextFixedRateStart ?? now + plan.interval
+        let extra = now + Self.extraCheckInterval
+        return extra < extraChecksEnd ? min(extra, regular) : regular
     }
 
     /// Detects a suspension of the machine, which shows as a wake-up that is much later than
@@ -203,7 +238,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     ///
     /// - Returns: The result to report to `raftd`, or `nil` if there is nothing to report.
     mutating func recordCheckEnd(_ failure: TaskFailure?, at now: Instant) -> HealthCheckResult? {
-        defer { phase = .waiting(until: nextFixedRateStart ?? now + plan.interval) }
+        defer { phase = .waiting(until: nextStart(after: now)) }
         // The guard has killed this check, so its exit status says nothing about the service.
         if case .killed = phase { return nil }
         guard let failure else {
@@ -221,7 +256,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private mutating func recordFailure(_ failure: TaskFailure, at now: Instant)
         -> HealthCheckResult?
     {
-        guard !isDisabled else { return nil }
+        defer { isExtraCheck = false }
+        guard !isDisabled, !isExtraCheck else { return nil }
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
         // Under `--check-on all`, nothing is starting, so clients feel even these failures.
@@ -247,7 +283,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private mutating func recordPass() -> HealthCheckResult? {
         let wasPassing = isPassing
         isPassing = true
-        hasPassed = true
+        extraChecksEnd = .zero
+        if !isExtraCheck { hasPassed = true }
         consecutiveFailures = 0
         excusedFailures = 0
         return wasPassing ? nil : .passing

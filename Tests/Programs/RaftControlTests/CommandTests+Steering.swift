@@ -145,6 +145,22 @@ extension CommandTests {
         }
     }
 
+    @Test("resume waits for a pass, and warns only if none comes", arguments: [true, false])
+    func resumeAwaitsPass(recovers: Bool) throws {
+        try withPeers { peers in
+            peers.change {
+                $0.command = CommandReport(state: .running, timeInState: .zero)
+                $0.command?.check = .failing
+                $0.onQuery = { state, _, _ in
+                    let queries = state.receivedQueries.filter { $0.peer == 1 }.map(\.query)
+                    let sinceResume = queries.drop { $0 != .pause(false) }
+                    if recovers, sinceResume.count > 2 { state.command?.check = .passing }
+                }
+            }
+            #expect(peers.transcript("resume").contains("has failed") == !recovers)
+        }
+    }
+
     @Test("pause and resume go to the leader")
     func pauseAndResume() throws {
         try withPeers { peers in

@@ -7,9 +7,8 @@ import Testing
 @Suite struct MachineCheckTests {
     /// Returns a guard that holds the floating address, and whose first health check is still
     /// running.
-    private func holder() -> GuardRig {
-        var rig = GuardRig(
-            GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true))
+    private func holder(_ check: HealthCheckPlan = HealthCheckPlan()) -> GuardRig {
+        var rig = GuardRig(GuardPlan(check: check, service: .nothing, holdsAddress: true))
         #expect(rig.order(.checkMachine(true)) == [.spawn(.check, .zero)])
         rig.order(.start(Term(7), leaseUntil: instant(60_000)))
         rig.handle(.addressHeld(isNew: true))
@@ -99,8 +98,45 @@ import Testing
         rig.advance(to: 500)
         #expect(rig.order(.pause(false)) == [.kill(.check)])
         #expect(rig.handle(.taskEnded(.check, .signal(9))) == [])
-        rig.advance(to: 1_600)
-        #expect(rig.timeline.filter { $0.action == .spawn(.check, Term(7)) }.map(\.at) == [1_500])
+        // The extra check hangs too.
+        rig.advance(to: 1_500)
+        #expect(rig.timeline.last == .init(at: 1_500, action: .kill(.check)))
+        #expect(rig.handle(.taskEnded(.check, .signal(9))) == [.spawn(.check, Term(7))])
+    }
+
+    /// Returns a guard that checks every 5 s, and whose first check after `resume` is running.
+    private func resumed(grace: Duration) -> GuardRig {
+        var rig = holder(HealthCheckPlan(interval: .seconds(5), startupGrace: grace))
+        rig.order(.pause(true))
+        rig.handle(.taskEnded(.check, .status(7)))
+        #expect(rig.order(.pause(false)) == [.spawn(.check, Term(7))])
+        return rig
+    }
+
+    @Test("after resume, the check is repeated for 2 s, and those failures are ignored")
+    func extraFailures() {
+        var rig = resumed(grace: .zero)
+        let extras = Array(stride(from: UInt64(0), to: 2_000, by: 200))
+        for time in extras {
+            rig.advance(to: time)
+            #expect(rig.handle(.taskEnded(.check, .status(7))) == [])
+        }
+        rig.advance(to: 5_000)
+        let starts = rig.timeline.filter { $0.action == .spawn(.check, Term(7)) }
+        #expect(starts.map(\.at) == extras + [5_000])
+        #expect(
+            rig.handle(.taskEnded(.check, .status(7)))
+                == [.report(.checked(.failing(inARow: 1, .ended(.status(7)))))])
+    }
+
+    @Test("an early pass after resume is reported, but does not end the start period")
+    func extraPass() {
+        var rig = resumed(grace: .seconds(10))
+        #expect(rig.handle(.taskEnded(.check, .status(0))) == [.report(.checked(.passing))])
+        rig.advance(to: 5_000)
+        #expect(
+            rig.handle(.taskEnded(.check, .status(7)))
+                == [.report(.checked(.uncounted(.ended(.status(7)))))])
     }
 
     @Test("a check that runs as root is off during a pause", arguments: [false, true])

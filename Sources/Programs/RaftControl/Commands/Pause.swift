@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftVerdict
 internal import RaftWire
@@ -57,8 +58,8 @@ extension Command {
             explanation: """
                 Ends a raftctl pause, so that the cluster manages the service again. Run it on the
                 leader's machine. The leader starts its unit if that is stopped. If only an address
-                moves, start your server yourself first. A failing health check causes a failover
-                again after a new start period (--check-grace).
+                moves, start your server yourself first; this command then waits up to 2 s for its
+                check to pass. Failed checks count again after a new start period (--check-grace).
 
                 Exits with 1 unless this machine is the leader.
                 """,
@@ -100,9 +101,20 @@ extension CommandContext {
         }
         _ = try context.withFreshDeadline.sendAndThrowIfRefused(
             .pause(isPaused), to: leader, client)
-        let report = try? context.withFreshDeadline.fetchState(of: leader, client)
-        return (name, report?.command)
+        let limit = Instant.now + HealthCheckPlan.extraChecksAfterResume
+        while true {
+            let command = try? context.withFreshDeadline.fetchState(of: leader, client).command
+            guard !isPaused, command?.isAwaitingPass == true, .now < limit else {
+                return (name, command)
+            }
+            Poll.sleep(for: .milliseconds(25))
+        }
     }
+}
+
+extension CommandReport {
+    /// Whether only the address moves, and the server has not passed its check since the pause.
+    fileprivate var isAwaitingPass: Bool { check == .failing || (check != nil && isUnchecked) }
 }
 
 extension CommandReport.CheckState {

@@ -13,7 +13,8 @@ internal import RaftWire
 ///
 /// 1. The `condition` becomes `failing`, so `raftctl check` fails. From the third failure on, the
 ///    history has an outage. No failure counts, so peer 1 keeps the address.
-/// 2. `resume` begins a grace period of 10 s, in which failures still do not count.
+/// 2. `resume` begins a grace period of 10 s, in which failures still do not count. The guard
+///    checks at once, so that a pass would end the outage without delay.
 /// 3. The failures at 10, 11 and 12 s count. Then `barsPeer` is true, and the address moves.
 ///
 /// A pause turns any other check off. Under `--check-on leader`, the run is then unchecked until a
