@@ -369,4 +369,32 @@ struct AdviceTests {
         let cause = Question(text: { $0.verdict.sentence(for: $0.verdict.findings[0]).cause })
         try cause.gives("peer 1 is paused") { $0[0].isPaused = true }
     }
+
+    @Test("during a migration, nobody is told to lift a drain or to start the server at once")
+    func migration() throws {
+        let view = try servingView {
+            $0[0].isPaused = true
+            $0[0].command?.isAddressOnly = true
+            $0[0].command?.state = .failingCheck
+            $0.changeFollowers { $0.isDrained = true }
+        }
+        #expect(
+            remedy(.successorsDrained, view) == """
+                wait until the pause has ended; after that, when the work there is done, run \
+                raftctl undrain 2 && raftctl undrain 3
+                """)
+        #expect(remedy(.serviceFails, view)?.hasPrefix("when the work is done, start") == true)
+    }
+
+    @Test("a remedy that moves the service or restarts a peer waits for the end of a pause")
+    func pausedLeader() throws {
+        let verdict = try installedView(of: 3, servingView { $0[0].isPaused = true }.reports)
+            .verdict
+        let harmful = ["transfer", "rehearse", "undrain", "restart raftd", "reboot", "finish the"]
+        for code in Finding.Code.allCases {
+            let remedy = verdict.remedyText(for: Finding(code, [peer1]))
+            guard harmful.contains(where: { remedy.contains($0) }) else { continue }
+            #expect(remedy.hasPrefix("wait until the pause has ended"), "\(code)")
+        }
+    }
 }

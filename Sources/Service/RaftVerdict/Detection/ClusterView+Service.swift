@@ -71,6 +71,8 @@ extension ClusterView {
         return alike.lazy.compactMap(\.command?.unit).first?.printable ?? cluster
     }
 
+    var isLeaderPaused: Bool { leaderReport?.isPaused == true }
+
     /// The electable followers that appear able to take over the service.
     package var serviceSuccessors: [StateReport] {
         successors.filter { peer in

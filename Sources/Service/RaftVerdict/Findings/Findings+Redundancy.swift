@@ -76,7 +76,7 @@ extension Wording {
         let condition = setup == .address ? "your server works" : "it can run"
         return Sentence(
             "\(names) \(are) drained",
-            remedy: verdict.leaderServiceStatus == .failing
+            remedy: verdict.leaderServiceStatus == .failing && !view.isLeaderPaused
                 ? "the service is down, so if \(condition) there, run \(commands)"
                 : "when the work there is done, run \(commands)")
     }

@@ -17,6 +17,14 @@ package struct Remedy: Hashable, Sendable {
 
     package let parts: [Part]
 
+    /// Whether one of the commands moves the service, or lets another machine take it.
+    var mayMoveService: Bool {
+        parts.contains { part in
+            guard case .command(let command) = part else { return false }
+            return ["transfer", "rehearse", "undrain"].contains(command.arguments.first)
+        }
+    }
+
     package func text(for view: ClusterView) -> String {
         parts.map { part in
             switch part {

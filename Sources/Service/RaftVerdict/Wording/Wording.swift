@@ -9,6 +9,9 @@ package struct Sentence: Sendable {
     package let cause: String
     package let remedy: Remedy
 
+    /// Whether the remedy has to wait, because it would disturb the work on a paused leader.
+    package fileprivate(set) var isPostponed = false
+
     init(_ cause: String, remedy: Remedy) {
         self.cause = cause
         self.remedy = remedy
@@ -20,12 +23,23 @@ package struct Sentence: Sendable {
 
 extension Verdict {
     package func sentence(for finding: Finding) -> Sentence {
-        finding.code.sentence(Wording(finding: finding, verdict: self))
+        var sentence = finding.code.sentence(Wording(finding: finding, verdict: self))
+        let disturbs = sentence.remedy.mayMoveService || Self.curedByRestart.contains(finding.code)
+        sentence.isPostponed = disturbs && view.isLeaderPaused
+        return sentence
     }
+
+    /// The findings whose remedy restarts a peer or its machine.
+    private static let curedByRestart: [Finding.Code] = [
+        .needsRestart, .otherTiming, .serviceDiffers, .addressesDiffer, .systemdSilent,
+        .ungatedUnit, .tooFar, .interrupted,
+    ]
 
     /// Returns the next step for a finding in words, which is empty if the cause includes it.
     package func remedyText(for finding: Finding) -> String {
-        sentence(for: finding).remedy.text(for: view)
+        let sentence = sentence(for: finding)
+        let text = sentence.remedy.text(for: view)
+        return sentence.isPostponed ? "wait until the pause has ended; after that, \(text)" : text
     }
 
     /// Returns the message for a finding as a single line, with the cause followed by the remedy.
@@ -90,9 +104,12 @@ struct Wording {
 
     /// The message for machines whose own server fails the check, which `raftd` never restarts.
     var failingServerSentence: Sentence {
-        Sentence(
+        let repair: Remedy = "start or repair your server there"
+        let isPaused = peers.contains { view.report(of: $0)?.isPaused == true }
+        return Sentence(
             "the health check fails on \(names)\(errors(\.reason))",
-            remedy: addingCheckTimeoutAdvice(to: "start or repair your server there"))
+            remedy: isPaused
+                ? "when the work is done, \(repair)" : addingCheckTimeoutAdvice(to: repair))
     }
 
     /// The first step after the guard process has died on the finding's machines.
