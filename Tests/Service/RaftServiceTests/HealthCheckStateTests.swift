@@ -77,4 +77,11 @@ import Testing
         #expect(run(failure(1)).condition.firstFailure == second(0))
         #expect(run(.passing, failure(1), failure(2)).condition.firstFailure == second(11))
     }
+
+    @Test("after a pause, a failure that does not count bars a spare, but moves no address")
+    func failureAfterPause() {
+        var check = machine(isPaused: true, .uncounted(.tookTooLong))
+        check.setPaused(false)
+        #expect(check.barsPeer(hasRun: false) && !check.barsPeer(hasRun: true))
+    }
 }

@@ -144,10 +144,12 @@ extension HealthCheckState {
 extension HealthCheckState {
     /// Returns whether the check of `--check-on all` makes this peer unfit to lead.
     ///
-    /// One failure keeps the address from coming here, but only the limit moves it away.
+    /// Only the limit of counted failures moves the address away. Any failure keeps it from coming
+    /// here, even one in the grace period after a pause.
     func barsPeer(hasRun: Bool) -> Bool {
-        guard case .failing(let count, _, _) = machine?.result else { return false }
-        return !hasRun || count >= failureLimit
+        guard let machine, !isPaused else { return false }
+        guard hasRun else { return machineCondition.isFailing }
+        return (machine.result?.countedFailures ?? 0) >= failureLimit
     }
 
     /// The latest result of `--check-on all` that counts, with which a new run begins.

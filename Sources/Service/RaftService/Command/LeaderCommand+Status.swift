@@ -83,7 +83,7 @@ extension LeaderCommand {
     ) -> ServiceHealth {
         var health = peer.addingRecentRuns(to: health(on: peer, at: now))
         if isStuck { health.blocker = .stuck }
-        // A spare cannot take over while its check fails in the start period after a pause.
+        // A failure also shows while it decides nothing: during a pause, or without a guard.
         if run == nil, check.condition.isFailing, health.blocker == nil { health.blocker = .check }
         return health
     }

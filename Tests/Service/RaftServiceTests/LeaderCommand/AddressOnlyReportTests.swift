@@ -54,7 +54,8 @@ struct AddressOnlyReportTests {
         let health = CommandStories { $0.health }
         health.expect(plain, [serve, .pause, .fail(3)], "readiness ready")
         health.expect(plain, [serve, .pause, .pass, .run(3_000)], "readiness ready")
-        health.expect(plain, [serve, .pause, .resume, .fail(0), .stopped], "readiness warming")
+        health.expect(plain, [serve, .pause, .fail(0), .stopped], "readiness ready")
+        health.expect(plain, [serve, .pause, .resume, .fail(0)], "readiness warming")
     }
 
     @Test("a paused failure is in the check's own metric, and not in the state that pages")
