@@ -35,6 +35,7 @@ struct HealthCheckState: Hashable, Sendable {
         var condition = Condition.unknown
         var pass = Pass.never
         var hasReachedLimit = false
+        var wasPassingWhenTurnedOff = false
     }
 
     /// The results of `--check-on all` that count for this peer's fitness, and outlive its runs.
@@ -104,6 +105,7 @@ extension HealthCheckState {
     /// Makes the run pass its check again, as after the restart of a unit.
     mutating func requireNewPass() {
         run.condition = .unknown
+        run.wasPassingWhenTurnedOff = false
         if run.pass == .current { run.pass = .outdated }
     }
 
@@ -112,8 +114,10 @@ extension HealthCheckState {
     /// Begins or ends a pause, after which no earlier result counts.
     mutating func setPaused(_ isPaused: Bool) {
         assert(isPaused != self.isPaused, "the guard repeats a pass only after a change")
+        let wasPassing = condition.isPassing
         self.isPaused = isPaused
         requireNewPass()
+        run.wasPassingWhenTurnedOff = isOff && wasPassing
         machine?.result = nil
         if isOff { machineCondition.forgetPass() }
         assertInvariants()
@@ -158,7 +162,10 @@ extension HealthCheckState {
     var lastPassingTerm: Term { machine?.lastPassingTerm ?? .zero }
 
     /// Whether the current run may become proven, as far as the check is concerned.
-    var allowsProof: Bool { plan == nil || run.condition.isPassing }
+    ///
+    /// A pause must not prevent the proof, or a working service would be called unstable for as long
+    /// as the pause lasts.
+    var allowsProof: Bool { plan == nil || condition.isPassing || run.wasPassingWhenTurnedOff }
     var hasRunNeverPassed: Bool { plan != nil && run.pass == .never }
     var hasRunReachedLimit: Bool { run.hasReachedLimit }
 }

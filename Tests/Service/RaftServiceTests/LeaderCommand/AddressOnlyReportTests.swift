@@ -49,11 +49,10 @@ struct AddressOnlyReportTests {
         reports.expect(root, [serve, .pause, .resume], "running, pending, unchecked")
     }
 
-    @Test("results during a pause or its start period change neither the fitness nor any mark")
+    @Test("failures during a pause or its start period do not change the leader's health")
     func noReaction() {
         let health = CommandStories { $0.health }
         health.expect(plain, [serve, .pause, .fail(3)], "readiness ready")
-        health.expect(plain, [serve, .pause, .pass, .run(3_000)], "readiness ready")
         health.expect(plain, [serve, .pause, .fail(0), .stopped], "readiness ready")
         health.expect(plain, [serve, .pause, .resume, .fail(0)], "readiness warming")
     }

@@ -86,6 +86,18 @@ struct HealthRuleTests {
         proofs.expect(.units, [.start, .run(1_000), .activate, .run(4_000)], "true")
     }
 
+    @Test("a paused run is proven if its last check has passed")
+    func pausedTrial() {
+        let proofs = CommandStories { "\($0.command.history.health.isProven)" }
+        let pause = CommandEvent.all(.orderChecks, .start, .pass, .pause)
+        proofs.expect(.checkedEverywhere, [pause, .run(2_000)], "true")
+        proofs.expect(.checkedEverywhere, [pause, .fail(0), .run(2_000)], "false")
+        proofs.expect(.checkedUnits, [pause, .run(2_000)], "true")
+        proofs.expect(.checkedUnits, [pause, .activate, .started(813), .run(2_000)], "false")
+        proofs.expect(.checkedUnits, [.start, .pause, .run(2_000)], "false")
+        proofs.expect(.checkedUnits, [.start, .pass, .fail(1), .pause, .run(2_000)], "false")
+    }
+
     @Test("under --on-exit exit, a restarted follower takes its failure back from the other peers")
     func restoredFailure() {
         let restore = CommandEvent.call { $0.restoreFailureAfterExit($1.node, at: $2.now) }
