@@ -160,6 +160,7 @@ extension SimulatedCluster {
         guard !peer.isUp, peer.file.lists(peer.id) || peer.disk.record != nil else { return }
         peers[index].awaitsGuard = peer.guardProcess != nil
         guard peer.guardProcess == nil else { return }
+        forgetFailuresIfNoDaemonIsAlive()
         peers[index].hasStarted = true
         keyFiles.recordKeysLoaded(by: index)
         let earlierTiming = peer.node.timing

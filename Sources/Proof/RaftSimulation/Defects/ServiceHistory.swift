@@ -72,6 +72,11 @@ struct ServiceHistory: Sendable {
     /// Makes a machine count as untried again.
     mutating func forgetFailure(on machine: Int) { failedMachines[machine] = nil }
 
+    mutating func forgetAllFailures() {
+        failedMachines = [:]
+        streak = []
+    }
+
     /// Returns whether a run is in progress and is proven.
     func isProven(at now: TrueTime) -> Bool {
         guard let current, current.hasPassedCheck || !hasCheck else { return false }

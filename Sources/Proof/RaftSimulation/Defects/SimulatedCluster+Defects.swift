@@ -48,6 +48,14 @@ extension SimulatedCluster {
         serviceHistory.endRun(on: index, hasFailed: hasFailed && !isFaulty, at: now)
     }
 
+    /// Expects no memory of failures once every daemon has ended, because none is on a disk.
+    ///
+    /// A cluster of one is not excused, because its peer knows that it may have forgotten some.
+    mutating func forgetFailuresIfNoDaemonIsAlive() {
+        guard peers.count > 1, !peers.indices.contains(where: { peers[$0].isUp }) else { return }
+        serviceHistory.forgetAllFailures()
+    }
+
     /// Records the end of a run that the guard is about to stop.
     ///
     /// `HealthChecker` verifies that the guard counts the failed checks correctly.
