@@ -46,6 +46,23 @@ struct DefectTests {
         "if only the address moves, the verdict and the history show an outage as a client sees it",
         arguments: SimulatedOperator.ReasonToStay.allCases)
     func clientView(reason: SimulatedOperator.ReasonToStay) throws {
+        var run = addressOnlyCluster()
+        let host = try #require(run.serviceHost)
+        run.verifyOutageIsReported(on: host, despite: reason)
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
+        "during and after a migration, the verdict agrees with the clients, and does no harm",
+        arguments: SimulatedOperator.Migration.allCases)
+    func migration(_ migration: SimulatedOperator.Migration) throws {
+        var run = addressOnlyCluster()
+        try #require(run.cluster.serviceHistory.current != nil)
+        run.verifyMigration(migration)
+        #expect(run.cluster.violations == [])
+    }
+
+    private func addressOnlyCluster() -> SimulatedOperator {
         var settings = Settings(peers: 3, seed: 1)
         let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
         settings.hasGuards = true
@@ -53,9 +70,7 @@ struct DefectTests {
         settings.command?.checkScope = .all
         var run = SimulatedOperator(settings)
         run.startWithoutFaults()
-        let host = try #require(run.serviceHost)
-        run.verifyOutageIsReported(on: host, despite: reason)
-        #expect(run.cluster.violations == [])
+        return run
     }
 
     @Test(

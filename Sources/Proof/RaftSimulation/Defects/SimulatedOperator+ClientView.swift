@@ -9,7 +9,7 @@ extension SimulatedOperator {
     enum ReasonToStay: CaseIterable { case brokenSpares, drainedSpares, pause }
 
     /// How late a check can notice a change: one interval, one timeout, and a margin.
-    private static let checkDelay = Duration.milliseconds(2_500)
+    static let checkDelay = Duration.milliseconds(2_500)
 
     /// Breaks the leader's server while the address cannot move, and then repairs it.
     mutating func verifyOutageIsReported(on host: Int, despite reason: ReasonToStay) {
@@ -36,10 +36,10 @@ extension SimulatedOperator {
         cluster.sendQuery(.pause(false), to: host)
     }
 
-    private mutating func verifyVerdict(on host: Int, isServing: Bool) {
+    mutating func verifyVerdict(on host: Int, isServing: Bool) {
         guard hasNoViolations else { return }
-        guard cluster.hasWorkingService(host) else {
-            return cluster.reportViolation("the address has not stayed", by: host)
+        guard cluster.hasWorkingService(host) || (!isServing && cluster.hostsService(host)) else {
+            return cluster.reportViolation("the service has not stayed", by: host)
         }
         let verdict = fetchView(of: clientFile, isLossy: false).verdict
         guard (verdict.severity == .outage) == isServing else { return }

@@ -137,7 +137,10 @@ package struct Simulation: Hashable, Sendable {
         run.cluster.record(.custom(.trial, settings.serviceDescription))
         if checksVerdict { run.monitorVerdict(of: run.clientFile) }
         for _ in 0..<2 { run.verifyServiceDespiteDefects() }
-        if checksVerdict { run.verifyVerdictRecovers() }
+        if checksVerdict {
+            run.verifyVerdictRecovers()
+            run.verifyMigration(run.generator.pick(SimulatedOperator.Migration.allCases))
+        }
         run.verifyServiceDespiteSilentSystemd()
         run.verifyWorkOutsideIsAwaited()
         // This test comes last, because it leaves the leader paused.
