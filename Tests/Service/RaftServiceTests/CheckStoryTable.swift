@@ -79,6 +79,7 @@ extension CheckStory {
               metrics: running, passing 1
               history: nothing
             pause
+              health: proven
             failure that does not count
               report: failing-check since 2 s, failing, exited with status 7
               metrics: running, passing 0
@@ -105,6 +106,7 @@ extension CheckStory {
               metrics: running, passing 1
               history: nothing
             pause
+              health: proven
             failure that does not count
               report: failing-check since 2 s, failing, exited with status 7
               metrics: running, passing 0
@@ -112,7 +114,7 @@ extension CheckStory {
               report: stopping since 3 s, failing
               metrics: stopping, passing 0
             peer 2 leads
-              fitness: warming
+              fitness: warming, check failed in term 5
               report: idle since 4 s, failing, exited with status 7
               health: unproven, blocker check
               metrics: idle, passing 0
@@ -134,6 +136,7 @@ extension CheckStory {
               metrics: running, passing 1
               history: nothing
             pause
+              health: proven
             wait
             wait
             """),
@@ -185,6 +188,7 @@ extension CheckStory {
               metrics: running, passing 1
               history: nothing
             pause
+              health: proven
             failure that does not count
               report: failing-check since 2 s, failing, exited with status 7
               metrics: running, passing 0
@@ -209,6 +213,7 @@ extension CheckStory {
               history: nothing
             pause
               report: running since 0 s, off, unchecked
+              health: proven
               metrics: running
             wait
             resume
@@ -217,7 +222,6 @@ extension CheckStory {
             pass
               fitness: ready
               report: running since 4 s, passing
-              health: proven
               metrics: running, passing 1
             failure 1
               fitness: warming

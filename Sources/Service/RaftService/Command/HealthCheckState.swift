@@ -38,10 +38,12 @@ struct HealthCheckState: Hashable, Sendable {
         var wasPassingWhenTurnedOff = false
     }
 
-    /// The results of `--check-on all` that count for this peer's fitness, and outlive its runs.
+    /// The results of `--check-on all` that decide this peer's fitness, and outlive its runs.
     private struct Machine: Hashable {
         var result: HealthCheckResult?
         var lastPassingTerm = Term.zero
+        /// Whether the present guard's latest check has failed, even if that does not count.
+        var isFailing = false
     }
 
     private let plan: HealthCheckPlan?
@@ -84,6 +86,7 @@ extension HealthCheckState {
         defer { assertInvariants() }
         recordKindOfFailure(result)
         machineCondition.record(result, at: now)
+        machine?.isFailing = result != .passing
         guard !isPaused, result.counts else { return false }
         machine?.result = result
         if result == .passing { run.hasReachedLimit = false }
@@ -152,7 +155,7 @@ extension HealthCheckState {
     /// here, even one in the grace period after a pause.
     func barsPeer(hasRun: Bool) -> Bool {
         guard let machine, !isPaused else { return false }
-        guard hasRun else { return machineCondition.isFailing }
+        guard hasRun else { return machine.isFailing }
         return (machine.result?.countedFailures ?? 0) >= failureLimit
     }
 
