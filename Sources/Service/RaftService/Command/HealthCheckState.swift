@@ -6,7 +6,7 @@ internal import RaftWire
 ///
 /// It answers two questions, each in an extension below: what counts for a decision, and what the
 /// service's clients see. The guard has its own `HealthCheckSchedule`, because it must act even
-/// while `raftd` hangs. It reports each failure, but only the first pass in a row.
+/// while `raftd` hangs. It says which failures count, and reports only the first pass in a row.
 ///
 /// Suppose that only the address moves (`--check-on all`), and that the operator pauses peer 1 and
 /// stops nginx there. With the default settings:
@@ -15,10 +15,11 @@ internal import RaftWire
 ///    history has an outage. No failure counts, so peer 1 keeps the address.
 /// 2. `resume` begins a grace period of 10 s, in which failures still do not count. The guard
 ///    checks at once, so that a pass would end the outage without delay.
-/// 3. The failures at 10, 11 and 12 s count. Then `barsPeer` is true, and the address moves.
+/// 3. The failures at 10, 11 and 12 s count. Then `barsPeer` is true, and the address moves to
+///    a follower whose check passes.
 ///
-/// A pause turns any other check off. Under `--check-on leader`, the run is then unchecked until a
-/// check passes after `resume`. Otherwise, the guard stops it at 12 s, and `--on-exit` applies.
+/// A pause turns the check off if it runs as root, or under `--check-on leader`. In the latter case,
+/// the guard itself stops a failing run 12 s after `resume`, and `--on-exit` says whether it moves.
 struct HealthCheckState: Hashable, Sendable {
     /// What a series of results says about the service.
     enum Condition: Hashable, Sendable {
