@@ -160,12 +160,20 @@ extension Successors {
     }
 
     /// A leader that works gives up its service only for a follower that is certain to do as well.
-    ///
-    /// The follower's service must be ready, unless the leader's own readiness is the default.
     private func mayPreempt(_ follower: FollowerFacts) -> Bool {
         priority(of: follower) > membership.priority(of: own.id) && follower.isSteady
-            && follower.keepsUp && follower.hasTrustedLinks
-            && (follower.fitness.readiness == .ready || own.fitness.readiness == .cold)
+            && follower.keepsUp && follower.hasTrustedLinks && isReadyEnoughToPreempt(follower)
+    }
+
+    /// The follower's service must be ready, unless the leader's own readiness is the default.
+    ///
+    /// A cold follower also does as well as a leader that cannot start the service. Suppose that
+    /// peer 3 stops its run for peer 2, and only then reports that its program is missing. If that
+    /// cancelled the hand-over, peer 3 would start and stop the service for ever.
+    private func isReadyEnoughToPreempt(_ follower: FollowerFacts) -> Bool {
+        if follower.fitness.readiness == .ready || own.fitness.readiness == .cold { return true }
+        let isLeaderUnable = own.fitness.readiness == .warming && own.fitness.failure != nil
+        return isLeaderUnable && follower.fitness.readiness == .cold
     }
 
     /// An older failure ranks before a newer one, so the peers take turns if the service fails

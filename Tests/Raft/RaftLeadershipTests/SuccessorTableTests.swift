@@ -135,6 +135,10 @@ struct SuccessorTableTests {
         Choice(
             .preemption, "colder than the leader", own: Own(id: 0, fitness: Fitness(.ready)),
             Facts(id: 1, links: .good, isSteady: true), isChosen: false),
+        Choice(
+            .preemption, "the leader's program is missing",
+            own: Own(id: 0, fitness: .unableToRunService(.start)),
+            Facts(id: 1, links: .good, isSteady: true), isChosen: true),
 
         Choice(
             .failedRun, "older failure", own: failing, Facts(id: 1, fitness: failed(in: 4)),
