@@ -99,6 +99,7 @@ extension SimulatedCluster {
         peers[index].incarnation += 1
         peers[index].process = .down(isHostUp: kind == .process)
         record(kind == .process ? .killed : .lostPower, at: index)
+        forgetFailuresIfAllDaemonsHaveEnded()
         switch kind {
         case .process:
             send(.daemonDied, toGuardOf: index)
@@ -160,7 +161,6 @@ extension SimulatedCluster {
         guard !peer.isUp, peer.file.lists(peer.id) || peer.disk.record != nil else { return }
         peers[index].awaitsGuard = peer.guardProcess != nil
         guard peer.guardProcess == nil else { return }
-        forgetFailuresIfNoDaemonIsAlive()
         peers[index].hasStarted = true
         keyFiles.recordKeysLoaded(by: index)
         let earlierTiming = peer.node.timing

@@ -37,7 +37,7 @@ struct ServiceHistory: Sendable {
     private var lastEnd = (time: TrueTime.zero, wasProven: false)
 
     /// How many microseconds an event may take to pass from systemd and the guard to the daemon.
-    private static let reportingDelay: Int64 = 20_000
+    static let reportingDelay: Int64 = 20_000
 
     init(hasCheck: Bool) { self.hasCheck = hasCheck }
 

@@ -50,10 +50,13 @@ extension SimulatedCluster {
 
     /// Expects no memory of failures once every daemon has ended, because none is on a disk.
     ///
-    /// A cluster of one is not excused, because its peer knows that it may have forgotten some.
-    mutating func forgetFailuresIfNoDaemonIsAlive() {
-        guard peers.count > 1, !peers.indices.contains(where: { peers[$0].isUp }) else { return }
-        serviceHistory.forgetAllFailures()
+    /// A daemon that has only just started cannot have been told of them. A cluster of one is not
+    /// excused, because its peer knows that it may have forgotten some.
+    mutating func forgetFailuresIfAllDaemonsHaveEnded() {
+        let mayRemember = peers.indices.contains {
+            peers[$0].isUp && now - checker.machines[$0].startTime > ServiceHistory.reportingDelay
+        }
+        if peers.count > 1, !mayRemember { serviceHistory.forgetAllFailures() }
     }
 
     /// Records the end of a run that the guard is about to stop.
