@@ -183,7 +183,9 @@ package struct PeerQuery: Sendable {
                 targets[index].replies = []
                 return handle(.tooManyPages, of: index, at: now)
             }
-            scheduleRequest(query, to: index, at: now)
+            // A peer allows a burst of pages, and then drops what exceeds 500 a second.
+            let delay: Duration = targets[index].replies.count < 32 ? .zero : .milliseconds(3)
+            scheduleRequest(query, to: index, at: max(now, received.requestTime + delay))
         } else {
             scheduleNextPollOrStop(index, now)
         }

@@ -90,8 +90,8 @@ package struct PeerIO: ~Copyable {
         inputs += lookups.collectResults() + disk.pollDiskHealth(at: now)
         if let input = pendingRecordResult.take() { inputs.append(input) }
         if now >= nextWallClock {
-            nextWallClock = now + .seconds(10)
-            inputs.append(.wallClock(secondsSince2026: WallClock.secondsSince2026))
+            nextWallClock = now + .seconds(1)
+            inputs.append(.wallClock(since1970: WallClock.date))
         }
         if isReady(snapshots.descriptor), let result = snapshots.nextResult() {
             inputs.append(result)

@@ -2,28 +2,29 @@ internal import RaftJSON
 package import Raft
 
 extension DatagramCodec {
-    /// Encodes one page of the reply to ``Query/leaderChanges(after:)``, with as many of the oldest
+    /// Encodes one page of the reply to ``Query/leaderChanges(after:thenOutages:)``, with as many of the oldest
     /// changes as fit.
     ///
     /// - Parameters:
     ///   - changes: All changes that the client asked for, oldest first.
+    ///   - offersOutages: Whether the client should go on to ask for the outages.
     ///   - from: The id of the replying peer.
     ///   - sequence: The sequence number of the query.
     ///   - maximumBytes: The length of the query, which the reply must not exceed.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if not even the first change fits.
     package func encodeLeaderChangePage(
-        _ changes: [LeaderChange], from: NodeID, sequence: UInt64, maximumBytes: Int
+        _ changes: [LeaderChange], offersOutages: Bool = false, from: NodeID, sequence: UInt64,
+        maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         func makeReply(_ page: LeaderChangePage) -> Datagram {
-            .reply(.leaderChanges(page), from: from, sequence: sequence)
+            var page = page
+            page.offersOutages = offersOutages
+            return .reply(.leaderChanges(page), from: from, sequence: sequence)
         }
         let frame = try bytes(of: makeReply(LeaderChangePage(changes: [], hasMore: false)))
         var count = try countThatFits(changes[...], in: maximumBytes - frame.count) {
-            change throws(WireError) in
-            var fields = FieldWriter()
-            try change.write(to: &fields)
-            return fields.finish().count + ",".utf8.count
+            change throws(WireError) in try change.encoded().count + ",".utf8.count
         }
         // Ages are comparable only within one page. So a change that records the loss of a leader
         // goes on the same page as the next leader.
@@ -36,6 +37,32 @@ extension DatagramCodec {
             included[0].downtimes.removeFirst()
         }
         return try encode(makeReply(page), maximumBytes: maximumBytes)
+    }
+
+    /// Encodes as much of `all` as fits, after skipping the items that the client has.
+    ///
+    /// The first item is the current outage, even if there is none, and the records follow.
+    package func encodeOutagePage(
+        _ all: OutagePage, after: UInt64, from: NodeID, sequence: UInt64, maximumBytes: Int
+    ) throws(WireError) -> [UInt8] {
+        var page = all
+        var reply: Datagram { .reply(.outages(page), from: from, sequence: sequence) }
+        let rest = all.records.dropFirst(Int(max(after, 1) - 1))
+        if after > 0 { page.current = nil }
+        page.records = []
+        page.next = UInt64(all.records.count)
+        if page.current == nil {
+            let count = try countThatFits(rest, in: maximumBytes - bytes(of: reply).count) {
+                record throws(WireError) in try record.encoded().count + ",".utf8.count
+            }
+            page.records = Array(rest.prefix(count))
+            if count == 1, try bytes(of: reply).count > maximumBytes {
+                page.records[0].addresses = [:]
+            }
+        }
+        let end = rest.startIndex + page.records.count
+        page.next = end < all.records.count ? UInt64(end + 1) : nil
+        return try encode(reply, maximumBytes: maximumBytes)
     }
 
     /// Encodes one page of the reply to ``Query/metrics(after:)``, with as many lines as fit.

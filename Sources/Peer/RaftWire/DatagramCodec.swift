@@ -43,6 +43,13 @@ package struct DatagramCodec: Hashable, Sendable {
     ///
     /// - Throws: A ``WireError`` that says why the bytes are not a valid datagram of this cluster.
     package func decode(_ bytes: [UInt8]) throws(WireError) -> Datagram {
+        try decodeWithUpdate(bytes).datagram
+    }
+
+    /// Decodes a datagram, and what it says about the service.
+    package func decodeWithUpdate(_ bytes: [UInt8]) throws(WireError) -> (
+        datagram: Datagram, update: AvailabilityUpdate?
+    ) {
         guard bytes.count <= datagramBytes else { throw .tooLong(bytes: bytes.count) }
         return try parseDatagram(bytes)
     }
@@ -94,13 +101,20 @@ extension DatagramCodec {
     /// sender's membership version. If the datagram is still too large, the request also omits the
     /// fields that are only hints.
     package func encodeRaftMessage(
-        _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int
+        _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest,
+        update: AvailabilityUpdate? = nil, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         var configuration = configuration
         func bytes(of message: Message) throws(WireError) -> [UInt8] {
             let datagram = Datagram.peer(
                 from: from, to: envelope.to, sequence: envelope.sequence, message,
                 configuration: configuration)
+            var shorterUpdate = update
+            shorterUpdate?.latestRecord = nil
+            for case let update? in [update, shorterUpdate] {
+                let bytes = try? self.bytes(of: datagram, with: update)
+                if let bytes, bytes.count <= min(maximumBytes, datagramBytes) { return bytes }
+            }
             return try encode(datagram, maximumBytes: maximumBytes)
         }
         guard case .appendEntries(let request) = envelope.message else {

@@ -59,8 +59,12 @@ package enum Query: Hashable, Sendable {
 
     /// Asks for the leader changes that follow the change with the given number (`History`).
     ///
-    /// Zero asks for all changes.
-    case leaderChanges(after: UInt64)
+    /// Zero asks for all changes. With `thenOutages`, the last page leads on to the outages, unless
+    /// the peer runs an earlier release, which would leave that query unanswered.
+    case leaderChanges(after: UInt64, thenOutages: Bool = false)
+
+    /// Asks for the outages of the service, skipping the given number of items (`Outages`).
+    case outages(after: UInt64)
 
     /// Asks for the peer's metrics, skipping the given number of lines (`Metrics`).
     case metrics(after: UInt64)
@@ -130,8 +134,16 @@ package enum Query: Hashable, Sendable {
                 }
             )
         case .recover(let gone): (.recover, { $0.write(numbers: gone, "gone") })
-        case .leaderChanges(let after):
-            (.leaderChanges, { fields throws(WireError) in try fields.write(after, "after") })
+        case .leaderChanges(let after, let thenOutages):
+            (
+                .leaderChanges,
+                { fields throws(WireError) in
+                    try fields.write(after, "after")
+                    fields.writeIfSet(thenOutages, "outages")
+                }
+            )
+        case .outages(let after):
+            (.outages, { fields throws(WireError) in try fields.write(after, "after") })
         case .metrics(let after):
             (.metrics, { fields throws(WireError) in try fields.write(after, "after") })
         case .store(let datagram):

@@ -26,8 +26,11 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/recover(gone:)``.
     case recover(ControlReply)
 
-    /// The reply to ``Query/leaderChanges(after:)``.
+    /// The reply to ``Query/leaderChanges(after:thenOutages:)``.
     case leaderChanges(LeaderChangePage)
+
+    /// The reply to ``Query/outages(after:)``.
+    case outages(OutagePage)
 
     /// The reply to ``Query/metrics(after:)``.
     case metrics(MetricsPage)
@@ -65,6 +68,7 @@ package enum Reply: Hashable, Sendable {
         case .members(let page): (.getMembers, page)
         case .recover(let report): (.recover, report)
         case .leaderChanges(let page): (.leaderChanges, page)
+        case .outages(let page): (.outages, page)
         case .metrics(let page): (.metrics, page)
         case .store(let report): (.store, report)
         }

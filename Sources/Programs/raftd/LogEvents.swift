@@ -175,6 +175,9 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         otherMembers (warning)
           The peer does not vote yet, because cluster.json lists other peers than it last knew.
           Fields: known, peers.
+        outageEnded (info)
+          The service is up again, as in raftctl history. Fields: term, reason, other,
+          downMicroseconds, bound.
         outOfDescriptors (error)
           No file descriptor is free. The peer votes, but saves no changes. Fields: detail.
         paused (info)

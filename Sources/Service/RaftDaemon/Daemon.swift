@@ -118,6 +118,7 @@ package struct Daemon: ~Copyable {
         var settings = files.settings
         var generator = SystemGenerator()
         settings.version = options.version
+        settings.history = HistoryFile(in: options.directory).read()
         var loop = EventLoop(
             ServiceServer(
                 settings, command: options.commandSettings, hasHook: options.onChange != nil,
@@ -126,6 +127,7 @@ package struct Daemon: ~Copyable {
                 snapshot: files.storage.snapshot, machine: Store(),
                 reaching: binding.listenAddresses.family,
                 at: .now, using: &generator))
+        loop.add(.wallClock(since1970: WallClock.date))
         let warnings = options.warnings + storeDriver.problems
         loop.add(.started(files.startupReport(for: binding, warnings: warnings)))
         loop.add([
@@ -162,6 +164,8 @@ package struct Daemon: ~Copyable {
                     configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
+        host.historyWriter = HistoryWriter(in: options.directory)
+        defer { host.historyWriter?.finish(with: loop.server.peer.historyToSave(at: .now)) }
         return try host.runUntilServerStops(&loop, using: &generator)
     }
 }

@@ -46,8 +46,8 @@ extension Guard {
     mutating func handleMachineCheckEnd(
         _ failure: TaskFailure?, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard let result = machineChecks?.recordCheckEnd(failure, at: now) else { return }
-        actions.append(.report(.checked(result)))
+        let result = machineChecks?.recordCheckEnd(failure, at: now)
+        actions += machineChecks?.takeReports(of: result) ?? []
     }
 
     mutating func advanceMachineChecks(at now: Instant, _ actions: inout [GuardAction]) {
@@ -56,7 +56,7 @@ extension Guard {
         case .start: actions.append(.spawn(.check, run?.term ?? .zero))
         case .kill(let result):
             actions.append(.kill(.check))
-            if let result { actions.append(.report(.checked(result))) }
+            actions += machineChecks?.takeReports(of: result) ?? []
         case .nothing, nil: break
         }
     }

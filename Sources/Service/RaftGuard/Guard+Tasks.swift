@@ -124,7 +124,8 @@ extension Guard {
         at now: Instant,
         _ actions: inout [GuardAction]
     ) {
-        if let result { actions.append(.report(.checked(result))) }
+        var schedule = schedule
+        actions += schedule.takeReports(of: result)
         phase = .running(run, schedule)
         guard schedule.hasReachedFailureLimit else { return }
         beginGracefulStop(

@@ -73,6 +73,11 @@ package enum GuardReport: Hashable, Sendable {
     /// The id is `nil` if no process is suspended any longer.
     case suspended(process: UInt32?)
 
+    /// A health check that began at this time has failed, which dates an outage.
+    ///
+    /// This report precedes `checked`, and also comes in a grace period.
+    case checkFailed(startedAt: Instant)
+
     /// The health check has failed, or has begun to pass.
     case checked(HealthCheckResult)
 
@@ -103,6 +108,7 @@ extension GuardReport: GuardMessage {
         case .cannotEnd(let process, let number): "cannot-end \(process) \(number)"
         case .lingers(let term, let detail): "lingers \(term) \(encodedWord(detail))"
         case .suspended(let process): "stopped \(process.map { "\($0)" } ?? "none")"
+        case .checkFailed(let start): "check-failed \(start.microseconds)"
         case .checked(.passing): "passing"
         case .checked(.failing(let count, let failure, let output)):
             "failing \(count) \(encodedWord(failure)) \(encodedWord(output))"
@@ -131,6 +137,7 @@ extension GuardReport: GuardMessage {
         case "activating": return words.readUInt64().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)
+        case "check-failed": return words.readInstant().map { .checkFailed(startedAt: $0) }
         case "passing": return .checked(.passing)
         case "repeat-succeeded": return .cleanupRetryEnded(hasSucceeded: true)
         case "repeat-failed": return .cleanupRetryEnded(hasSucceeded: false)

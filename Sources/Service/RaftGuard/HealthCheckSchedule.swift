@@ -47,6 +47,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// ended.
     private var nextFixedRateStart: Instant?
     private var consecutiveFailures: UInt32 = 0
+    private var lastCheckStart = Instant.zero
+    private var hasUnreportedFailure = false
 
     /// Until when extra checks may start, which look for a pass right after `raftctl resume`.
     private var extraChecksEnd = Instant.zero
@@ -214,6 +216,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
             }
         }
         phase = .running(timeoutAt: limit, nextWakeUp: now + wakeUpInterval)
+        lastCheckStart = now
         wasMachineSuspended = false
         isOutdated = false
     }
@@ -249,6 +252,14 @@ struct HealthCheckSchedule: Hashable, Sendable {
         return recordFailure(failure, at: now)
     }
 
+    /// Returns what `raftd` has to hear about the check that has just had this result.
+    mutating func takeReports(of result: HealthCheckResult?) -> [GuardAction] {
+        defer { hasUnreportedFailure = false }
+        let failure =
+            hasUnreportedFailure ? GuardReport.checkFailed(startedAt: lastCheckStart) : nil
+        return [failure, result.map(GuardReport.checked)].compactMap { $0.map(GuardAction.report) }
+    }
+
     /// Counts a failed check, and returns the result to report to `raftd`, if any.
     ///
     /// A failure does not count during the grace period, or if a suspension of the machine excuses
@@ -258,6 +269,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     {
         defer { isExtraCheck = false }
         guard !isDisabled, !isExtraCheck else { return nil }
+        hasUnreportedFailure = !isOutdated
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
         // Under `--check-on all`, nothing is starting, so clients feel even these failures.
@@ -269,6 +281,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         if isInGrace, !isPassing { return nil }
         if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {
             excusedFailures += 1
+            hasUnreportedFailure = false
             return nil
         }
         isPassing = false

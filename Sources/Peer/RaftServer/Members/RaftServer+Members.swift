@@ -41,8 +41,8 @@ extension RaftServer {
         context.peersAtOldAddress = peers.peersAtOldAddress
         context.peersWithOtherTiming = mismatches.configurations
         context.isStateTooLarge = isSnapshotTooLarge
-        context.secondsSince2026 =
-            wallClock.seconds + UInt64((now - wallClock.readTime).milliseconds / 1_000)
+        let sinceStartOf2026 = wallClock.date(at: now) - WallClockReading.startOf2026
+        context.secondsSince2026 = UInt64(clamping: sinceStartOf2026.components.seconds)
         return context
     }
 

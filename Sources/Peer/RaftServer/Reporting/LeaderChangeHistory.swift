@@ -167,9 +167,21 @@ struct LeaderChangeHistory: Hashable, Sendable {
         changes[last].change.handOverReason = reason
     }
 
+    /// Records the periods from which `raftctl` up to 0.9.0 computes the outages.
+    mutating func recordRun(_ availability: RunAvailability, of id: NodeID, in term: Term) {
+        switch availability {
+        case .up(let start): recordWorkStart(of: id, in: term, at: start)
+        case .down(let cause, let start, let isFromFailedCheck) where cause != .ended:
+            recordServiceDowntime(
+                .init(cause, isFromFailedCheck: isFromFailedCheck), of: id, in: term, at: start,
+                isFromFailedCheck: isFromFailedCheck)
+        case .down, .unchecked, .doubtful, .resting: break
+        }
+    }
+
     /// Records that the leader's work has started in the given term, which also ends any current
     /// outage.
-    mutating func recordWorkStart(of id: NodeID, in term: Term, at now: Instant) {
+    private mutating func recordWorkStart(of id: NodeID, in term: Term, at now: Instant) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         let entry = changes[index]
@@ -181,18 +193,15 @@ struct LeaderChangeHistory: Hashable, Sendable {
     }
 
     /// Records the start of a service outage in the given term.
-    ///
-    /// An outage starts when the leader's work ends or fails to start. If its health check was
-    /// failing by then, the outage starts at `firstFailedCheck`.
-    mutating func recordServiceDowntime(
-        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at end: Instant,
-        firstFailedCheck: Instant?
+    private mutating func recordServiceDowntime(
+        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at start: Instant,
+        isFromFailedCheck: Bool
     ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         var downtimes = changes[index].change.downtimes
-        var from = max(.zero, min(end, firstFailedCheck ?? end) - changes[index].time)
-        var isFromFailedCheck = firstFailedCheck != nil
+        var from = max(.zero, start - changes[index].time)
+        var isFromFailedCheck = isFromFailedCheck
         // The time before this run started belongs to the previous outage.
         let firstStart = changes[index].workStartTime.map { $0 - changes[index].time }
         if isFromFailedCheck { from = max(from, downtimes.last?.until ?? firstStart ?? .zero) }
@@ -224,17 +233,6 @@ struct LeaderChangeHistory: Hashable, Sendable {
             change.age = age(of: entry.time)
             change.commandAge = entry.workStartTime.map(age)
             return change
-        }
-    }
-}
-
-extension LeaderChange.HandOverReason {
-    init?(_ succession: Succession, at node: RaftNode) {
-        switch succession.reason {
-        case .drained: self = .drained
-        case .deaf: self = .network
-        case .priority where node.isLeaving: return nil
-        case .priority: self = node.host.fitness.reason == .network ? .network : .priority
         }
     }
 }

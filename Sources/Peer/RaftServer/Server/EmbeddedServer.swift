@@ -104,7 +104,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         -> LeaderWorkOrder?
     {
         let now = step.now
-        if let term = work.interruptedTerm(at: now) { peer.report(.interrupted(in: term)) }
+        if let term = work.interruptedTerm(at: now) {
+            peer.report(.interrupted(in: term))
+            reportOutage(.lease, since: work.currentRun?.cancelAt, at: now)
+        }
         for input in inputs {
             handleInput(input, &step)
             peer.report(.state(work.state))
@@ -114,9 +117,12 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.planStep(&step)
         let backoffEnd = attempts?.history.backoffEnd ?? now
         let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
+        if !peer.wantsWork || !peer.node.isLeader { reportOutage(peer.causeOfStop, at: now) }
         let order = work.decideNextOrder(
             peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &step)
-        if case .start(let term, _) = order { peer.report(.started(in: term, at: now)) }
+        if case .start(let term, _) = order {
+            peer.report(.run(.up(since: now), in: term, at: now))
+        }
         attempts?.updateReportedState(work, peer.node, at: now)
         attempts?.history.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
         reportWorkStatusToRaftServer(at: now)
@@ -133,6 +139,15 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         actions.responses = step.responses
         actions.hasStopped = peer.isReadyToExit
         return step.makeOutput(adding: actions)
+    }
+
+    /// Begins an outage in `raftctl history`, if the work is running.
+    private mutating func reportOutage(
+        _ cause: Outage.Cause, since start: Instant? = nil, at now: Instant
+    ) {
+        guard let term = work.currentRun?.term else { return }
+        let down = RunAvailability.down(cause, since: start ?? now, isFromFailedCheck: false)
+        peer.report(.run(down, in: term, at: now))
     }
 
     private mutating func reportWorkStatusToRaftServer(at now: Instant) {
@@ -175,7 +190,9 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let isWorkStillWanted = work.isRunning(at: step.now) && peer.wantsWork
         guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
         attempts?.recordWorkFinished(in: peer.node.durable.term, error: error, &step)
-        if error != nil { peer.planResignation() }
+        guard error != nil else { return }
+        reportOutage(.failed, at: step.now)
+        peer.planResignation()
     }
 
     private mutating func handleInput(_ input: Input, _ step: inout ServerStep) {

@@ -1,5 +1,5 @@
 package import Raft
-internal import RaftWire
+package import RaftWire
 
 /// Whether a peer intends to keep running, to hand over its leadership, or to stop.
 ///
@@ -126,7 +126,27 @@ extension RaftServer {
         }
         step.log(.handingOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
-        leaderHistory.recordHandOver(.init(succession, at: node))
+        switch succession.reason {
+        case .drained: recordHandOver(.drained)
+        case .deaf: recordHandOver(.network)
+        case .priority where node.isLeaving: recordHandOver(.removed)
+        case .priority: recordHandOver(fitness.reason == .network ? .network : .priority)
+        }
+    }
+
+    mutating func recordHandOver(_ cause: Outage.Cause) {
+        handOverCause = cause
+        leaderHistory.recordHandOver(.init(rawValue: cause.rawValue))
+    }
+
+    /// Why the work has been told to stop.
+    package var causeOfStop: Outage.Cause {
+        switch lifecycle {
+        case .running: node.isMember ? .lease : .removed
+        case .transferring, .yielding: handOverCause
+        case .resigning: .failed
+        case .stopping: .stopped
+        }
     }
 
     /// Keeps this leader from handing over to a peer with a higher priority for the next 10 s.

@@ -86,7 +86,8 @@ extension RaftServer {
             authentication.recordSenderProof(proof, of: sender)
             return nil
         }
-        switch try decode(datagram.bytes) {
+        let (contents, update) = try decode(datagram.bytes)
+        switch contents {
         case .peer(let from, let to, let sequence, let message, let configuration):
             try verifySender(from, to: to, in: datagram, of: sender, proof)
             try checkPeerConfiguration(configuration, of: from, &step)
@@ -107,6 +108,7 @@ extension RaftServer {
             step.log(rollback.map(LogLine.init))
             guard !handleDiskRollback(&step) else { return nil }
             adoptRecentRuns(from: message)
+            receiveAvailability(update, with: message, from: from, sequence: sequence, at: step.now)
             // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
                 stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &step)
@@ -205,9 +207,9 @@ extension RaftServer {
         return authentication.hasKeys ? from : nil
     }
 
-    private func decode(_ bytes: [UInt8]) throws(DropReason) -> Datagram {
+    private func decode(_ bytes: [UInt8]) throws(DropReason) -> (Datagram, AvailabilityUpdate?) {
         do throws(WireError) {
-            return try codec.decode(bytes)
+            return try codec.decodeWithUpdate(bytes)
         } catch {
             throw DropReason(error)
         }

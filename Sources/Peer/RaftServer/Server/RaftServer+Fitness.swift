@@ -62,7 +62,7 @@ extension RaftServer {
         nextFitnessHandOver = step.now + Successors.minFitnessHandOverInterval
         step.log(line)
         lifecycle = .transferring(to: successor)
-        leaderHistory.recordHandOver(nil)
+        recordHandOver(fitness.reason == .check ? .check : .failed)
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {

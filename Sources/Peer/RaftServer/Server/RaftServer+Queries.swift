@@ -77,11 +77,19 @@ extension RaftServer {
             }
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
-        case .leaderChanges(let number):
+        case .outages(let count):
+            bytes = try? codec.encodeOutagePage(
+                outagePage(at: step.now), after: count, from: node.id, sequence: client.sequence,
+                maximumBytes: client.maximumReplyBytes)
+            enqueueReply(bytes, to: client, promisesNothing: true, &step)
+            return nil
+        case .leaderChanges(let number, let thenOutages):
             var changes = leaderHistory.changes(after: number, at: step.now)
             for index in changes.indices { changes[index].isAddressOnly = settings.isAddressOnly }
             bytes = try? codec.encodeLeaderChangePage(
-                changes, from: node.id,
+                changes,
+                offersOutages: thenOutages && (tracksOutages || !outages.log.records.isEmpty),
+                from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
             enqueueReply(bytes, to: client, promisesNothing: true, &step)
             return nil
@@ -203,7 +211,7 @@ extension RaftServer {
                 return ControlRefusal(blocker, target: target)
             }
             lifecycle = .transferring(to: target)
-            leaderHistory.recordHandOver(.requested)
+            recordHandOver(.requested)
         case .underWay: break
         case let refusal?: return ControlRefusal(refusal)
         }

@@ -51,13 +51,15 @@ extension RaftServer {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
             message: fillInNonRaftFields(envelope.message, to: envelope.to, at: step.now))
+        let update = availabilityUpdate(for: envelope, at: step.now)
         guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: step.now) else {
             counters.unsent[.unknownAddress, default: 0] += 1
             return nil
         }
         do throws(WireError) {
             let bytes = try codec.encodeRaftMessage(
-                envelope, from: node.id, advertisedConfiguration, maximumBytes: maximumMessageBytes)
+                envelope, from: node.id, advertisedConfiguration, update: update,
+                maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
             let signed = authentication.sign(bytes, to: envelope.to, at: step.now)
             enqueueDatagram(signed, to: endpoint, carrying: envelope, &step)

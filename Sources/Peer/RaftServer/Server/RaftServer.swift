@@ -43,6 +43,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var mismatches = ConfigurationMismatches()
     var pendingRequests = PendingClientRequests()
     var leaderHistory = LeaderChangeHistory()
+    var outages: OutageHistory
     var counters = Counters()
     var clusterHealth = ClusterHealthMonitor()
     var dropSummary = DropSummary()
@@ -79,6 +80,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// The earliest time at which this leader hands over to a peer with a higher priority.
     var nextPreemption = Instant.zero
+
+    /// Why this leader has last planned a hand-over.
+    var handOverCause = Outage.Cause.steppedDown
 
     /// How many of this peer's failed runs have been added to the node's `recentRuns`.
     var recordedFailedRuns: UInt64 = 0
@@ -149,7 +153,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         addressBookSave = AddressBookSaveState(settings)
         membersPolicy = MembersPolicy(for: node, at: now)
         recordExchange = MembershipRecordExchange(at: now)
-        wallClock = WallClockReading(seconds: 0, readTime: now)
+        wallClock = WallClockReading(date: .zero, readTime: now)
+        outages = OutageHistory(of: settings.id, restoring: settings.history, at: now)
         authentication = PeerAuthentication(settings, others: peers.ids, at: now, using: &generator)
         unknownSenderLimiter = DatagramRateLimiter(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
@@ -198,6 +203,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if authentication.hasKeys { step.secrets.source = generator }
         step.log(diskHealth.updateTimeBasedFaults(at: now))
         membersPolicy.beginEventLoopIteration(at: now)
+        beginOutageStep(at: now)
         return step
     }
 
@@ -225,8 +231,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             } else {
                 stepNode(.clockAdvanced, &step)
             }
-        case .wallClock(let seconds):
-            wallClock = WallClockReading(seconds: seconds, readTime: step.now)
+        case .wallClock(let date): setWallClock(to: date, at: step.now)
         case .event(.snapshotTaken(let snapshot)): handleFinishedSnapshot(snapshot, &step)
         case .snapshotRestored(let last, let applier):
             finishRestoringSnapshot(last, with: applier?.machine as? Machine, &step)
@@ -287,6 +292,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         advanceLifecycle(&step)
         serveClients(&step)
         checkIfStateMachineCaughtUp()
+        finishOutageStep(&step)
         guard repair == nil else { return }
         updateClusterHealth(&step)
         if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
@@ -368,6 +374,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
                 NodeStep(
                     inputIndex: step.inputIndex, cause: cause, old: old, new: node, output: output))
         }
+        advanceOutageAsLeader(at: step.now)
         send(output.requests, &step)
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { step.save($0) }
@@ -438,9 +445,16 @@ extension RaftServer {
     }
 }
 
-/// A reading of the wall clock, in seconds since 2026, paired with the monotonic time of that
+/// A reading of the wall clock, as the time since 1970, paired with the monotonic time of that
 /// reading.
-struct WallClockReading: Hashable, Sendable {
-    let seconds: UInt64
+package struct WallClockReading: Hashable, Sendable {
+    let date: Duration
     let readTime: Instant
+
+    package static let startOf2026 = Duration.seconds(1_767_225_600)
+
+    /// Returns the date of an instant, in whole milliseconds.
+    func date(at instant: Instant) -> Duration {
+        date + .milliseconds((instant - readTime).milliseconds)
+    }
 }

@@ -32,8 +32,8 @@ package enum ServerInput: Hashable, Sendable {
 
     /// The current time of day.
     ///
-    /// It is used only to choose the term of a recovery.
-    case wallClock(secondsSince2026: UInt64)
+    /// It is used only to choose the term of a recovery, and to date outages.
+    case wallClock(since1970: Duration)
 
     /// An event for the Raft node, such as the confirmation that a change has been saved.
     case event(Event)

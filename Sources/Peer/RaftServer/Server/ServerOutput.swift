@@ -1,4 +1,5 @@
 public import Raft
+package import RaftWire
 
 /// The result of one step of a server: a change to save, datagrams to send, and other actions.
 ///
@@ -120,6 +121,11 @@ package struct ServerActions: Hashable, Sendable {
     ///
     /// No action waits for this save.
     package internal(set) var addressBook: AddressBook?
+
+    /// The outages of the service, if they are due to be saved.
+    ///
+    /// No action waits for this save.
+    package internal(set) var history: SavedHistory?
 
     package internal(set) var logLevel: LogLevel?
 

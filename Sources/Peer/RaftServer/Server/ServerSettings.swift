@@ -1,6 +1,6 @@
 package import RaftAuthentication
 package import Raft
-internal import RaftWire
+package import RaftWire
 
 /// The settings and the saved state with which a ``RaftServer`` starts.
 package struct ServerSettings: Hashable, Sendable {
@@ -33,6 +33,9 @@ package struct ServerSettings: Hashable, Sendable {
 
     /// The saved addresses at which the members have last answered.
     package var addressBook = AddressBook()
+
+    /// The outages that an earlier process has saved.
+    package var history: SavedHistory?
 
     /// The addresses of those members that `record` lists with an IP address instead of a name.
     package var recordedEndpoints: [NodeID: SocketAddress] = [:]

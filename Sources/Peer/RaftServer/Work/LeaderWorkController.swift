@@ -51,6 +51,10 @@ struct LeaderWorkController: Hashable, Sendable {
         }
     }
 
+    var currentRun: (term: Term, cancelAt: Instant)? {
+        if case .running(let term, let cancelAt) = phase { (term, cancelAt) } else { nil }
+    }
+
     /// Returns whether the work has started and has not been cancelled.
     func isRunning(at now: Instant) -> Bool {
         if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }

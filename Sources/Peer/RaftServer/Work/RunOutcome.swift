@@ -5,7 +5,7 @@ package import RaftWire
 /// `raftd` classifies each end once, in `LeaderCommand.classify`. The counters, the health,
 /// `raftctl history` and the decision to restart then all read its row of `consequences`.
 ///
-/// The library uses only `crashed` and `stopped`, and records no downtime.
+/// The library uses only `crashed` and `stopped`.
 package enum RunOutcome: Hashable, Sendable {
     /// The service has ended by itself, with any status, or the library's work has thrown.
     case crashed
@@ -43,7 +43,7 @@ package enum RunOutcome: Hashable, Sendable {
 
     /// The guard has died, which kills the service.
     ///
-    /// After an order to stop, the run has this row's downtime, but counts like any other kill.
+    /// After an order to stop, the run has this row's outage, but counts like any other kill.
     case lostGuard
     /// The guard has died, and the lease was running out when the run ended.
     case lostGuardAtLeaseEnd
@@ -51,26 +51,26 @@ package enum RunOutcome: Hashable, Sendable {
     /// The table of what each outcome counts as, and of what happens next.
     package var consequences: Consequences {
         switch self {
-        case .crashed: .init([.exit, .failedRun], downtime: .failed, then: .followExitPolicy)
-        case .failedCheck: .init([.exit, .failedRun], downtime: .failed, then: .followExitPolicy)
-        case .failedStart: .init([.failedRun], downtime: .failed, then: .followExitPolicy)
-        case .restartedBySystemd: .init([.exit, .failedRun], downtime: nil, then: .carryOn)
-        case .lostAddress: .init([.failedRun], downtime: .failed, then: .handOver)
-        case .machineShutDown: .init([.disqualification], downtime: .stopped, then: .handOver)
-        case .lostSystemd: .init([.failedRun], downtime: .systemdSilent, then: .handOver)
+        case .crashed: .init([.exit, .failedRun], outage: .failed, then: .followExitPolicy)
+        case .failedCheck: .init([.exit, .failedRun], outage: .check, then: .followExitPolicy)
+        case .failedStart: .init([.failedRun], outage: .start, then: .followExitPolicy)
+        case .restartedBySystemd: .init([.exit, .failedRun], outage: .failed, then: .carryOn)
+        case .lostAddress: .init([.failedRun], outage: .address, then: .handOver)
+        case .machineShutDown: .init([.disqualification], outage: .shutdown, then: .handOver)
+        case .lostSystemd: .init([.failedRun], outage: .systemdSilent, then: .handOver)
 
-        case .stopped: .init([], downtime: .stopped, then: .carryOn)
-        case .failedWhileStopping: .init([.failedRun], downtime: .failed, then: .carryOn)
-        case .killedWhileStopping: .init([], downtime: .stopped, then: .carryOn)
+        case .stopped: .init([], outage: .ended, then: .carryOn)
+        case .failedWhileStopping: .init([.failedRun], outage: .failed, then: .carryOn)
+        case .killedWhileStopping: .init([], outage: .ended, then: .carryOn)
 
-        case .lostLease: .init([.interruption], downtime: .lease, then: .delayIfRepeated)
-        case .missedStart: .init([], downtime: .lease, then: .delayIfRepeated)
-        case .stoppedAtLeaseEnd: .init([.interruption], downtime: .lease, then: .carryOn)
-        case .killedAtLeaseEnd: .init([.exit, .interruption], downtime: .lease, then: .restart)
+        case .lostLease: .init([.interruption], outage: .lease, then: .delayIfRepeated)
+        case .missedStart: .init([], outage: .lease, then: .delayIfRepeated)
+        case .stoppedAtLeaseEnd: .init([.interruption], outage: .lease, then: .carryOn)
+        case .killedAtLeaseEnd: .init([.exit, .interruption], outage: .lease, then: .restart)
 
-        case .lostGuard: .init([.exit, .failedRun], downtime: .lostGuard, then: .restart)
+        case .lostGuard: .init([.exit, .failedRun], outage: .lostGuard, then: .restart)
         case .lostGuardAtLeaseEnd:
-            .init([.exit, .interruption], downtime: .lostGuard, then: .restart)
+            .init([.exit, .interruption], outage: .lostGuard, then: .restart)
         }
     }
 
@@ -81,15 +81,15 @@ package enum RunOutcome: Hashable, Sendable {
     /// One row of the table.
     package struct Consequences: Sendable {
         fileprivate let categories: [Category]
-        /// The cause of the outage in `raftctl history`, or `nil` if no outage is recorded.
-        package let downtime: ServiceDowntime.Cause?
+        /// The cause of the outage in `raftctl history`, unless the service is down already.
+        package let outage: Outage.Cause
         package let nextStep: NextStep
 
         fileprivate init(
-            _ categories: [Category], downtime: ServiceDowntime.Cause?, then nextStep: NextStep
+            _ categories: [Category], outage: Outage.Cause, then nextStep: NextStep
         ) {
             self.categories = categories
-            self.downtime = downtime
+            self.outage = outage
             self.nextStep = nextStep
         }
     }

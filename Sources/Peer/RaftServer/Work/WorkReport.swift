@@ -39,10 +39,8 @@ package enum WorkReport: Sendable {
     case fitness(Fitness)
     /// What the runs on this peer have shown, which a caller with work reports in every step.
     case runs(ServiceHealth)
-    /// The work has started, which ends an outage in `raftctl history`.
-    case started(in: Term, at: Instant)
-    /// The work has ended or failed to start, which begins such an outage.
-    case ended(ServiceDowntime.Cause, in: Term, at: Instant, firstFailedCheck: Instant?)
+    /// What clients get from the run of this term, for `raftctl history`.
+    case run(RunAvailability, in: Term, at: Instant)
 }
 
 /// What the server remembers of the reports about the work, and what follows from them.
@@ -82,11 +80,7 @@ extension RaftServer {
         case .interrupted(let term): work.interruptedTerm = term
         case .fitness(let fitness): node.report(.fitness(fitness))
         case .runs(let health): recordRuns(of: health)
-        case .started(let term, let time):
-            leaderHistory.recordWorkStart(of: node.id, in: term, at: time)
-        case .ended(let cause, let term, let time, let firstFailedCheck):
-            leaderHistory.recordServiceDowntime(
-                cause, of: node.id, in: term, at: time, firstFailedCheck: firstFailedCheck)
+        case .run(let availability, let term, let now): recordRun(availability, in: term, at: now)
         }
     }
 }

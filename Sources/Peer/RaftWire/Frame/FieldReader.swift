@@ -37,6 +37,10 @@ struct FieldReader {
         return try FieldReader(document, at: location)
     }
 
+    func objectIfPresent<Object: WireObject>(_ field: String) throws(WireError) -> Object? {
+        try hasValue(field) ? Object(object(field)) : nil
+    }
+
     func list<Element: WireObject>(_ field: String) throws(WireError) -> [Element] {
         guard let locations = self[field].flatMap(document.elements) else {
             throw malformedError(field)
@@ -139,6 +143,15 @@ extension FieldReader {
     func millisecondsIfPresent(_ field: String) throws(WireError) -> Duration? {
         let milliseconds: UInt64? = try numberIfPresent(field)
         return milliseconds.map { .milliseconds($0) }
+    }
+
+    /// Reads at most 300 years in whole milliseconds, so that no sum of such values overflows.
+    ///
+    /// The result is zero if the field is absent or null.
+    func boundedMilliseconds(_ field: String) throws(WireError) -> Duration {
+        let duration = try millisecondsIfPresent(field) ?? .zero
+        guard duration < .seconds(300 * 365 * 86_400) else { throw malformedError(field) }
+        return duration
     }
 
     /// Reads a duration in whole microseconds, or returns `nil` if the field is absent or null.

@@ -34,7 +34,7 @@ extension DatagramCodec {
     ///
     /// This order ensures that a datagram of another version or cluster is reported as such,
     /// whatever else it contains.
-    func parseDatagram(_ bytes: [UInt8]) throws(WireError) -> Datagram {
+    func parseDatagram(_ bytes: [UInt8]) throws(WireError) -> (Datagram, AvailabilityUpdate?) {
         guard let document = try? JSONParser.parseDocument(bytes) else { throw .notJSON }
         let fields = try FieldReader(document)
         let version: UInt64 = try fields.number("v")
@@ -42,17 +42,21 @@ extension DatagramCodec {
         guard try fields.text("cluster") == cluster else { throw .otherCluster }
         let name = try fields.text("rpc")
         guard let rpc = RPC.all.first(where: { $0.name == name }) else { throw .unknownRPC }
-        return try Datagram(rpc, in: fields)
+        // A malformed update must not cost a heartbeat.
+        return (try Datagram(rpc, in: fields), try? fields.objectIfPresent("service"))
     }
 
     /// Encodes a datagram without padding or a size check.
     ///
     /// The fields are in the order that the article "Wire protocol" documents.
-    func bytes(of datagram: Datagram) throws(WireError) -> [UInt8] {
+    func bytes(of datagram: Datagram, with update: AvailabilityUpdate? = nil) throws(WireError)
+        -> [UInt8]
+    {
         var fields = FieldWriter()
         try fields.write(Self.version, "v")
         fields.write(cluster, "cluster")
         try datagram.write(to: &fields)
+        if let update { try fields.write(update, "service") }
         return fields.finish()
     }
 }

@@ -16,6 +16,7 @@ struct RPC: Sendable {
     static let all: [RPC] = [
         .requestVote, .appendEntries, .probe, .timeoutNow, .getState, .transfer, .drain, .undrain,
         .vouch, .leaderChanges, .metrics, .store, .getMembers, .setMembers, .recover, .pause,
+        .outages,
     ]
 
     /// The value of a datagram's `rpc` field.
@@ -96,6 +97,14 @@ extension Message {
 protocol WireObject: Sendable {
     init(_ fields: FieldReader) throws(WireError)
     func write(to fields: inout FieldWriter) throws(WireError)
+}
+
+extension WireObject {
+    func encoded() throws(WireError) -> [UInt8] {
+        var fields = FieldWriter()
+        try write(to: &fields)
+        return fields.finish()
+    }
 }
 
 /// A type that is encoded as an unsigned integer in a datagram.

@@ -80,6 +80,9 @@ package struct LeaderChangePage: Hashable, Sendable {
     /// To fetch them, send another query with the number of the last change on this page.
     package var hasMore: Bool
 
+    /// Whether the client wants the outages next, and the peer records them.
+    package var offersOutages = false
+
     package init(changes: [LeaderChange], hasMore: Bool) {
         self.changes = changes
         self.hasMore = hasMore
@@ -121,19 +124,27 @@ extension LeaderChange: WireObject {
 extension RPC {
     static let leaderChanges = RPC(
         "History", Reply.leaderChanges, isPrivileged: false, queryBytes: Limits.datagramBytes
-    ) { fields throws(WireError) in .leaderChanges(after: try fields.number("after")) }
+    ) { fields throws(WireError) in
+        .leaderChanges(
+            after: try fields.number("after"), thenOutages: try fields.flagIfPresent("outages"))
+    }
 }
 
 extension LeaderChangePage: ReplyBody {
-    var nextPage: Query? { hasMore ? changes.last.map { .leaderChanges(after: $0.number) } : nil }
+    var nextPage: Query? {
+        guard hasMore else { return offersOutages ? .outages(after: 0) : nil }
+        return changes.last.map { .leaderChanges(after: $0.number, thenOutages: offersOutages) }
+    }
 
     init(_ fields: FieldReader) throws(WireError) {
         self.init(changes: try fields.list("changes"), hasMore: try fields.flag("more"))
+        offersOutages = try fields.flagIfPresent("outages")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(changes, "changes")
         fields.write(hasMore, "more")
+        fields.writeIfSet(offersOutages, "outages")
     }
 }
 

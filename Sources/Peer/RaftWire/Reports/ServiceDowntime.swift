@@ -1,4 +1,6 @@
 /// A period during which a leader was not running the service, as recorded by that leader.
+///
+/// `raftctl` up to 0.9.0 reads these periods instead of an ``OutageRecord``.
 package struct ServiceDowntime: Hashable, Sendable {
     package enum Cause: String, Sendable {
         case failed, lease, stopped
@@ -6,6 +8,18 @@ package struct ServiceDowntime: Hashable, Sendable {
         case lostGuard
         /// The units have no process, and systemd does not answer.
         case systemdSilent
+
+        package init(_ cause: Outage.Cause, isFromFailedCheck: Bool) {
+            self =
+                switch cause {
+                case .failed, .start, .check, .checkTimeout, .address: .failed
+                case .lease, .silent, .died: .lease
+                case .lostGuard: .lostGuard
+                case .systemdSilent: .systemdSilent
+                case .paused where isFromFailedCheck: .failed
+                default: .stopped
+                }
+        }
 
         /// Whether something on the leader's machine has gone wrong, and may do so again at once.
         package var isFailure: Bool { self != .lease && self != .stopped }

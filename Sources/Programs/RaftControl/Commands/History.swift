@@ -7,66 +7,78 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
-    /// The `raftctl history` command, which merges and prints the leader changes that the peers
+    /// The `raftctl history` command, which prints the outages and the leader changes that the peers
     /// remember.
     static let history = Command(
         syntax: CommandSyntax(
-            "history", "show the changes of leader that the peers remember",
+            "history", "show the recent outages and changes of leader",
             explanation: """
-                Shows the recent changes of leader, merged from what all peers remember. Each line
-                says when a peer became the leader, how long it led, how long there was no leader
-                before it, and why it was elected. If there is no leader now, the last line says
-                since when. Times are in UTC, by this machine's clock.
+                Shows each outage of the service: when it began, how long it lasted, where the
+                service came back, and why. In a pipe, or without an outage, there is a line for
+                each leader instead, with the time without a leader (GAP BEFORE) and without the
+                service (SERVICE GAP). Times are in UTC, by this machine's clock.
 
-                If the cluster runs a service, SERVICE GAP is the time from the end of one run to
-                the start of the next. It does not include the time that the service takes to stop
-                and to get ready. Gaps under the same leader get their own lines, up to the last
-                eight. A failure within 1 s of a start counts as part of the previous gap.
+                An outage begins when the service ends or is told to stop, or with the first of
+                --check-failures failed checks. It lasts until a check passes. Without a check, or
+                if the first check after a start passes, it lasts until that start.
 
-                With --check-on all, a gap also begins at the first of --check-failures failed
-                checks on the leader, and lasts until a leader's check passes.
+                "At most" counts from the last sign of life of a leader that was lost, and "at
+                least" means that no peer saw the beginning. A hyphen means that a value is unknown.
 
-                A gap begins when the old leader, or the guard process that supervises its service,
-                asks for an election. If neither could ask, for example after a hang, the gap is
-                counted from the leader's last sign of life, and is marked "at most".
-
-                A peer forgets these events when it restarts. A hyphen means that a value is
-                unknown, and "at least" means that no peer saw the beginning.
+                Each peer keeps the last 256 outages on its disk, and adds up those of a crash loop
+                in one line. It forgets other changes of leader when it restarts.
                 """,
             examples: ["raftctl history"])
     ) { context in
         let client = try context.makeClient()
-        let targets = try client.fetchReplies(to: .leaderChanges(after: 0), until: context.deadline)
-        guard let timeline = client.configuration.timeline(of: targets) else {
+        var targets = try client.fetchReplies(to: .history, until: context.deadline)
+        if targets.contains(where: \.lacksPages),
+            case let deadline = context.withDefaultTimeout(.seconds(20)).deadline, deadline > .now
+        {
+            // A long history takes a hundred round trips, but a dead peer must not cost that time.
+            let answering = targets.indices.filter { !targets[$0].replies.isEmpty }
+            targets = try client.fetchReplies(to: .history, ofPeersAt: answering, until: deadline)
+        }
+        let clock = HistoryClock()
+        guard let timeline = client.configuration.timeline(of: targets, clock) else {
             throw client.configuration.noReplyError(within: context.timeout)
         }
-        let now = Instant.now
-        let clock = { WallClock.timestamp(of: $0, at: now) }
+        if targets.contains(where: \.lacksPages) {
+            context.console.printNotice("some lines may be missing; try a longer --timeout")
+        }
         try context.write(
-            json: timeline.historyJSON(of: client.configuration, at: now, clock: clock),
+            json: timeline.historyJSON(
+                of: client.configuration, at: clock.now, clock: clock.timestamp),
             lines: timeline.historyTableLines(
-                context.console.paint, MachineNames(client.configuration), at: now,
-                width: context.console.width, clock: clock))
+                context.console.paint, MachineNames(client.configuration), at: clock.now,
+                width: context.console.width, clock: clock.timestamp))
         return .done
     }
 }
 
-extension WallClock {
-    /// Returns the UTC timestamp of a past event.
-    static func timestamp(of time: EventTime, at now: Instant) -> String {
-        timestamp(millisecondsAgo: Int((now - time).milliseconds))
-    }
+extension Query {
+    /// Asks for all leader changes, and then for all outages.
+    static let history = Query.leaderChanges(after: 0, thenOutages: true)
+}
+
+extension PeerQuery.Target {
+    fileprivate var lacksPages: Bool { replies.last?.reply.nextPage != nil }
 }
 
 extension ClusterConfiguration {
-    /// Merges the leader changes that the peers have reported into one timeline.
+    /// Merges the leader changes and the outages that the peers have reported into one timeline.
     ///
     /// Returns `nil` if no peer has replied.
-    func timeline(of targets: [PeerQuery.Target]) -> LeaderTimeline? {
-        let histories = zip(peers, targets).compactMap { peer, target in
-            target.replies.isEmpty ? nil : ReportedLeaderChanges(of: peer.id, target.replies)
+    func timeline(of targets: [PeerQuery.Target], _ clock: HistoryClock = HistoryClock())
+        -> LeaderTimeline?
+    {
+        let replies = zip(peers, targets).map { (peer: $0.id, pages: $1.replies) }.filter {
+            !$0.pages.isEmpty
         }
-        return histories.isEmpty ? nil : LeaderTimeline(histories)
+        guard !replies.isEmpty else { return nil }
+        var timeline = LeaderTimeline(replies.map { ReportedLeaderChanges(of: $0.peer, $0.pages) })
+        timeline.add(ReportedOutages(replies, clock), MachineNames(self), clock)
+        return timeline
     }
 
     /// Returns the error to report when none of the queried peers has replied within the time

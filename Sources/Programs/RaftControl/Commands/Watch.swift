@@ -89,7 +89,7 @@ struct ClusterWatch {
         var time = electionTime ?? EventTime(now)
         if let lastChangeTime, time <= lastChangeTime { time = EventTime(now) }
         lastChangeTime = time
-        return WallClock.timestamp(of: time, at: now)
+        return HistoryClock().timestamp(of: time)
     }
 
     /// Prints a leader change if there is one, and redraws the table of peers if the output is a

@@ -5,12 +5,12 @@ internal import RaftWire
 /// The history of a cluster's leaders, merged from the leader changes that each peer remembers.
 ///
 /// `raftctl history` and the live page show this timeline. No single peer knows the whole history,
-/// because a peer forgets everything when it restarts, and only a leader knows when it started the
-/// service. The timeline is built in three passes:
+/// because a peer forgets the elections when it restarts. The service's outages come from the
+/// peers' records, and are added afterwards. The timeline is built in three passes:
 ///
 /// 1. Each report of a new leader creates or refines the `Tenure` of that leader and term.
 /// 2. Each report of a lost leader gives an end time for that leader's tenure.
-/// 3. Consecutive tenures are compared, to find how long there was no leader and no service.
+/// 3. Consecutive tenures are compared, to find how long there was no leader.
 ///
 /// Some gaps are known only approximately. Suppose that peer 1 leads and freezes at 10.0 s, after a
 /// last heartbeat at 9.9 s, and that peer 2 is elected at 13.0 s. The followers know only the time
@@ -66,46 +66,35 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if the gap is exact.
         var gapBound: DurationBound?
-        /// When this leader first started the service.
-        ///
-        /// It is `nil` if the leader has not started a service, or if the time is unknown.
-        var serviceStartTime: EventTime?
-        /// When the service last stopped before this tenure began.
-        ///
-        /// It is `nil` if that is unknown.
-        var serviceEnd: EventTime?
-        /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
-        /// bound.
-        ///
-        /// It is `nil` if the length is exact.
-        var serviceBound: DurationBound?
-        /// Whether `serviceEnd` is the first of the failed health checks that ended the service.
-        var isServiceEndFailedCheck = false
         /// The peers that remember this tenure.
         var reportingPeers: [NodeID]
-        /// The outages of the service during this tenure, as the leader remembers them.
-        var outages: [Outage]
-        /// The service outage that was still going on after this tenure, or is going on now.
-        ///
-        /// It began either when the service stopped under this leader, or when the tenure ended. It
-        /// is `nil` if no peer remembers either event.
-        var lastOutage: Outage?
-        /// The hand-over with which this tenure began, if anything is known about it.
-        var precedingHandOver: HandOver?
         /// Whether the previous leader gave way, because it could not reach a majority in time.
         var hasLeaderGivenWay = false
-        /// Why this leader has handed over, as it remembers.
-        var handOverReason: LeaderChange.HandOverReason?
-        var isAddressOnly = false
+        var gapsOfEarlierRelease: [ServiceDowntime] = []
+
+        /// The outage that began under an earlier leader, and that this one has ended or still has.
+        var outageBefore: ListedOutage?
+        /// The outages that began and ended under this leader, or still last.
+        var outages: [ListedOutage] = []
+        /// Whether the election was part of an outage that another tenure has.
+        var isWithinOutage = false
+        /// Whether the tenure is known only from the record of an outage.
+        var isOnlyRecorded = false
+        var recordedAddress: String?
+        var recordedName: String?
     }
 
     /// All known tenures, in the order of their terms.
-    private(set) var tenures: [Tenure] = []
+    var tenures: [Tenure] = []
+    /// The current outage, if there is no leader.
+    var leaderlessOutage: ListedOutage?
+    let hasService: Bool
 
     /// Merges the leader changes that the peers remember.
     ///
     /// Each peer's list must begin with its oldest change since it was started.
     init(_ histories: [ReportedLeaderChanges]) {
+        hasService = histories.contains(where: \.hasService)
         for history in histories {
             for change in history.changes { mergeLeaderChange(change, from: history) }
         }
@@ -125,10 +114,8 @@ struct LeaderTimeline: Equatable {
             tenures.append(
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
-                    cause: change.cause, serviceStartTime: change.serviceStartTime,
-                    reportingPeers: [history.peer], outages: change.outages,
-                    hasLeaderGivenWay: change.hasLeaderGivenWay,
-                    handOverReason: change.handOverReason, isAddressOnly: change.isAddressOnly))
+                    cause: change.cause, reportingPeers: [history.peer],
+                    hasLeaderGivenWay: change.hasLeaderGivenWay, gapsOfEarlierRelease: change.gaps))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow
@@ -139,10 +126,7 @@ struct LeaderTimeline: Equatable {
         }
         tenures[index].cause = tenures[index].cause ?? change.cause
         if change.hasLeaderGivenWay { tenures[index].hasLeaderGivenWay = true }
-        tenures[index].serviceStartTime = tenures[index].serviceStartTime ?? change.serviceStartTime
-        tenures[index].outages += change.outages
-        tenures[index].handOverReason = tenures[index].handOverReason ?? change.handOverReason
-        if change.isAddressOnly { tenures[index].isAddressOnly = true }
+        tenures[index].gapsOfEarlierRelease += change.gaps
         guard !tenures[index].reportingPeers.contains(history.peer) else { return }
         tenures[index].reportingPeers.append(history.peer)
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
@@ -204,18 +188,7 @@ struct LeaderTimeline: Equatable {
     /// It is `nil` while there is a leader, or if no peer remembers one.
     var leaderlessSince: EventTime? { tenures.last?.until }
 
-    /// When the service stopped, if it is not running now.
-    ///
-    /// It is `nil` if the service is running or the time is unknown.
-    private(set) var serviceEnd: EventTime?
-    /// Whether the length of the service outage since `serviceEnd` is only an upper or a lower
-    /// bound.
-    ///
-    /// It is `nil` if the length is exact.
-    private(set) var serviceBound: DurationBound?
-    private var isServiceEndFailedCheck = false
-
-    /// Computes the leaderless time and the service's downtime between consecutive tenures.
+    /// Computes the leaderless time between consecutive tenures.
     ///
     /// A tenure ends at the latest when the next one begins, even if the old leader learned of its
     /// successor later.
@@ -230,13 +203,6 @@ struct LeaderTimeline: Equatable {
                 old.until = nil
                 if new.reportingPeers == [old.leadership.leader] { new.beganEarlier = true }
             }
-            recordServiceStopTime(after: &old, noLaterThan: new.since)
-            if new.cause == ElectionCause.leadershipTransfer.rawValue {
-                new.precedingHandOver = HandOver(ending: old)
-            }
-            new.serviceEnd = serviceEnd
-            new.serviceBound = serviceBound
-            new.isServiceEndFailedCheck = isServiceEndFailedCheck
             if let end = old.until, !new.beganEarlier {
                 new.gap = max(.zero, new.since - end)
                 new.gapBound = old.endBound
@@ -245,41 +211,6 @@ struct LeaderTimeline: Equatable {
             tenures[index - 1] = old
             tenures[index] = new
         }
-        guard var last = tenures.last else { return }
-        recordServiceStopTime(after: &last, noLaterThan: last.until)
-        tenures[tenures.count - 1] = last
-    }
-
-    /// Whether any peer remembers a start of the service, or moves an address.
-    ///
-    /// If none does, the cluster may have no service at all.
-    var hasService: Bool { tenures.contains { $0.serviceStartTime != nil || $0.isAddressOnly } }
-
-    /// Records when the service last stopped under the leader of `tenure`.
-    ///
-    /// The leader may remember stopping the service. Otherwise the service is assumed to have
-    /// stopped when the tenure ended, and at `limit` at the latest.
-    ///
-    /// The time is stored in the tenure's `lastOutage` and in the timeline's `serviceEnd`. If this
-    /// leader never started the service, an earlier outage is still going on, so `serviceEnd` stays
-    /// as it is.
-    private mutating func recordServiceStopTime(
-        after tenure: inout Tenure, noLaterThan limit: EventTime?
-    ) {
-        let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
-        tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
-        let isFirstKnownOutage = serviceEnd == nil && tenure.openOutage?.isAddressOnly == true
-        guard !tenure.hadNoService || isFirstKnownOutage, hasService else { return }
-        serviceEnd = tenure.lastOutage?.since
-        serviceBound = tenure.lastOutage?.bound
-        isServiceEndFailedCheck = tenure.lastOutage?.isFromFailedCheck == true
-    }
-
-    /// Returns how long the service has been down in a cluster that currently has no leader.
-    ///
-    /// The result is `nil` if there is a leader, or if it is unknown when the service stopped.
-    func currentServiceDowntime(at now: Instant) -> Duration? {
-        leaderlessSince == nil ? nil : serviceEnd.map { now - $0 }
     }
 }
 
@@ -300,47 +231,6 @@ extension LeaderTimeline.Tenure {
         if gap.bound != nil, endBound == nil { return }
         until = max(since, next.since - gap.length)
         endBound = gap.bound
-    }
-
-    /// The service outage that this leader has recorded without an end, because it never restarted
-    /// the service.
-    ///
-    /// It is `nil` if there is no such outage.
-    var openOutage: Outage? { outages.last { $0.until == nil } }
-
-    /// The service outages that began and ended during this tenure.
-    ///
-    /// If the leader still leads, an ongoing outage is included too.
-    var outagesWithinTenure: [Outage] {
-        outages.filter { ($0.until != nil || until == nil) && !continuesEarlierOutage($0) }
-    }
-
-    /// Returns whether an outage is already part of ``downtimeBeforeServiceStart(at:)``.
-    ///
-    /// Suppose that nginx is down everywhere, and peer 2 takes the address from peer 1. Peer 2
-    /// records an outage from its election on, but for the clients, peer 1's outage goes on.
-    func continuesEarlierOutage(_ outage: Outage) -> Bool {
-        guard outage.isAddressOnly, serviceEnd != nil else { return false }
-        return serviceStartTime.map { outage.since < $0 } ?? true
-    }
-
-    /// Whether it is certain that this leader never started the service.
-    ///
-    /// Only the leader itself remembers starting the service. Without a report from the leader, the
-    /// value is therefore `false`.
-    var hadNoService: Bool {
-        serviceStartTime == nil && reportingPeers.contains(leadership.leader)
-    }
-
-    /// Returns how long the service was down before this leader started it.
-    ///
-    /// If the leader has yet to start it, the time counts up to `now`. The result is `nil` if the
-    /// beginning or the end of the downtime is unknown.
-    func downtimeBeforeServiceStart(at now: Instant) -> Duration? {
-        let isStartPending = until == nil && hadNoService
-        let pendingEnd = isStartPending ? EventTime(now) : nil
-        guard let serviceEnd, let end = serviceStartTime ?? pendingEnd else { return nil }
-        return max(.zero, end - serviceEnd)
     }
 }
 

@@ -13,31 +13,18 @@ struct ReportedLeaderChanges: Equatable {
         let leader: NodeID?
         let cause: String?
         let at: EventTime
-        /// When the new leader first started the service.
-        ///
-        /// It is `nil` unless the reporting peer is that leader and has started the service.
-        var serviceStartTime: EventTime?
         /// Whether the election really happened earlier than the time `at`.
         ///
         /// This is the case if the leader was already in office when the reporting peer started.
         var beganEarlier = false
+        /// The gaps of the service, if the peer runs a release that keeps no records.
         var gaps: [ServiceDowntime] = []
         var hasLeaderGivenWay = false
-        var handOverReason: LeaderChange.HandOverReason?
-        var isAddressOnly = false
-
-        /// The service outages under this leader, with absolute start and end times.
-        var outages: [Outage] {
-            gaps.map {
-                Outage(
-                    since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause,
-                    isFromFailedCheck: $0.isFromFailedCheck, isAddressOnly: isAddressOnly)
-            }
-        }
     }
 
     let peer: NodeID
     let changes: [Change]
+    var hasService = false
 }
 
 extension ReportedLeaderChanges {
@@ -48,23 +35,26 @@ extension ReportedLeaderChanges {
     /// The last page may be missing. Any "leader lost" changes at the end of the list are then
     /// dropped, because the missing page could show that the same leader came back.
     init(of peer: NodeID, _ pages: [PeerQuery.ReceivedReply]) {
+        var hasService = false
+        var isComplete = true
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }
+            isComplete = !page.hasMore
+            if page.offersOutages || page.changes.contains(where: { $0.commandAge != nil }) {
+                hasService = true
+            }
             return page.changes.map { change in
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,
                     at: EventTime(change.age, before: received.arrivalTime),
-                    serviceStartTime: change.commandAge.map {
-                        EventTime($0, before: received.arrivalTime)
-                    },
-                    beganEarlier: change.beganEarlier, gaps: change.downtimes,
-                    hasLeaderGivenWay: change.hasLeaderGivenWay,
-                    handOverReason: change.handOverReason, isAddressOnly: change.isAddressOnly)
+                    beganEarlier: change.beganEarlier,
+                    gaps: page.offersOutages ? [] : change.downtimes,
+                    hasLeaderGivenWay: change.hasLeaderGivenWay)
             }
         }
-        if pages.last?.reply.nextPage != nil {
+        if !isComplete {
             changes.removeLast(changes.reversed().prefix { $0.leader == nil }.count)
         }
-        self.init(peer: peer, changes: changes)
+        self.init(peer: peer, changes: changes, hasService: hasService)
     }
 }

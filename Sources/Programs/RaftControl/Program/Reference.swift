@@ -174,11 +174,13 @@ extension Raftctl {
               is unknown, and noServiceBeforeMilliseconds is the gap without the service, if it is
               known. If a gap is only a bound, nobodyBeforeIs or noServiceBeforeIs says atMost or
               atLeast. gaveWay means that the previous leader could not reach a majority in time.
-              In that case, or if the reason for a hand-over is known, why has a sentence about
-              it. gaps lists the gaps under this leader, each with since, milliseconds, isOver, why
-              and cause (failed, lease, stopped, lostGuard or systemdSilent). fromFailedCheck means
-              that the gap without the service counts from the first of the failed health checks
-              that ended it.
+              In that case, or after an outage, why has a sentence about it. noServiceSince is the
+              beginning of that outage, and stillDown means that it lasts. withinOutage means that
+              another object has it. machine is the name that the leader had. gaps lists the
+              outages under this leader, each with since, milliseconds, is, isOver, why and cause
+              (failed, lease, stopped, lostGuard or systemdSilent). Both kinds of outage have
+              reason (a code, as in the manual's Troubleshooting) and reasonPeer. fromFailedCheck
+              means that one counts from a failed health check, and times that it is a sum.
             raftctl get, put, delete, export
               key and revision. Commands that read also print value, or value64 (Base64) if the
               value is not valid UTF-8.

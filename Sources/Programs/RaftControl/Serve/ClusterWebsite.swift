@@ -144,7 +144,7 @@ final class ClusterWebsite {
                 at: now)
         case .metrics: scheduler.beginQuery(kind, client.makeQuery(.metrics(after: 0)), at: now)
         case .history:
-            scheduler.beginQuery(kind, client.makeQuery(.leaderChanges(after: 0)), at: now)
+            scheduler.beginQuery(kind, client.makeQuery(.history), at: now)
         }
     }
 
@@ -257,21 +257,18 @@ final class ClusterWebsite {
     private func updateLeaderHistory(at now: Instant) {
         if let query = scheduler.deliverResultIfReady(of: .history, at: now) {
             scheduler.discardQuery(.history)
-            let timeline = client.configuration.timeline(of: query.targets)
+            let clock = HistoryClock(now: now)
+            let timeline = client.configuration.timeline(of: query.targets, clock)
             handler.headlineBuilder.machines.resolvedAddresses = query.targets.indices.map(
                 client.address)
             handler.headlineBuilder.reportedOutageStart =
-                timeline?.serviceEnd ?? timeline?.leaderlessSince
-            let clock = { WallClock.timestamp(of: $0, at: now) }
-            if let changes = timeline?.historyJSON(of: client.configuration, at: now, clock: clock)
-            {
-                let outages = JSONWriter.multilineArray(timeline?.outages ?? []) { outage, json in
-                    outage.write(to: &json, at: now, clock: clock)
-                    json.write(StatusTone.bad.rawValue, "tone")
-                }
+                timeline?.outages.last { $0.state != .over }?.since ?? timeline?.leaderlessSince
+            if let timeline {
                 handler.publish(
-                    history: changes, outages: outages, time: WallClock.millisecondsSince1970,
-                    at: now)
+                    history: timeline.historyJSON(
+                        of: client.configuration, at: now, clock: clock.timestamp),
+                    outages: timeline.outagesJSON(at: now, clock: clock.timestamp),
+                    time: WallClock.millisecondsSince1970, at: now)
             }
         }
         guard needsHistoryRefresh, !handler.watchers.isEmpty,

@@ -25,7 +25,7 @@ struct QueryScheduler {
         let startedAt: Instant
 
         /// When to stop waiting for the peers that have not answered.
-        let deadline: Instant
+        var deadline: Instant
 
         /// Whether the query polls the peers continuously, because clients are watching the event
         /// stream.
@@ -92,6 +92,11 @@ struct QueryScheduler {
 
     mutating func updateQuery(_ kind: QueryKind, _ query: PeerQuery) {
         queriesByKind[kind]?.query = query
+        // A long history takes a hundred round trips.
+        if kind == .history, let last = query.targets.compactMap(\.replies.last?.arrivalTime).max()
+        {
+            queriesByKind[kind]?.deadline = last + timeout
+        }
     }
 
     /// Returns the query of the given kind if its result is ready to use, and `nil` otherwise.

@@ -195,7 +195,8 @@ extension SimulatedCluster {
         peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
         if peers[index].disk.id != nil {
             let seconds = UInt64(now.microseconds / 1_000_000)
-            peers[index].loop.add(.wallClock(secondsSince2026: seconds))
+            peers[index].loop.add(
+                .wallClock(since1970: WallClockReading.startOf2026 + .seconds(seconds)))
         }
         if let problem {
             peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])

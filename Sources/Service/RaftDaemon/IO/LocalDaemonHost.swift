@@ -74,6 +74,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var cloneWatch: CloneWatch?
     var serviceWatch = ServiceStartabilityWatch()
     var bootAndShutdownWatch = BootAndShutdownWatch()
+    var historyWriter: HistoryWriter?
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the event loop's most recent wait.
@@ -127,6 +128,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.checkInterfaces() }
         if let inspection = serviceWatch.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
+        historyWriter?.advance()
         let isGuardDue = guardDriver.deadline.map { now >= $0 } ?? false
         if isGuardDue || peerIO.isReady(guardDriver.descriptor) {
             inputs += guardDriver.advance(sparing: hook.process)
@@ -191,6 +193,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         inputs += guardDriver.send(actions.guardOrders, sparing: hook.process)
         inputs += peerIO.perform(actions.peer).map(ServiceInput.peer)
         if let book = actions.peer.addressBook { cloneWatch?.search.book = book }
+        historyWriter?.save(actions.peer.history)
         if let job = actions.listingJob, let result = listingJobs.start(job) {
             inputs.append(result)
         }

@@ -36,6 +36,10 @@ struct CommandRun: Hashable, Sendable {
     /// replaced it.
     var isLeaseAbandoned = false
     var stage = Stage.starting
+    /// When the run last became active, which a unit does again after each restart.
+    var activeSince: Instant?
+    /// Whether a unit has crashed since then, and systemd is restarting it.
+    var hasUnitCrashed = false
     /// The id of the service's main process, or `nil` if there is none at the moment.
     var process: UInt32?
     /// The id of a process of the service that a signal such as `SIGSTOP` has suspended.

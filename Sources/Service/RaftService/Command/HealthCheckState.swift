@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftGuard
+internal import RaftServer
 internal import RaftWire
 
 /// Everything that `raftd` remembers about the results of the health check.
@@ -57,6 +58,10 @@ struct HealthCheckState: Hashable, Sendable {
     private(set) var machineCondition = Condition.unknown
     /// Whether the last failure was a timeout, even if the check has passed since then.
     private(set) var wasLastFailureTimeout = false
+    /// When the first check of the current series of failures began, even in a grace period.
+    private(set) var failureStart: Instant?
+    /// When the last such series ended.
+    private var failureEnd = Instant.zero
 
     init(_ plan: HealthCheckPlan?, on scope: HealthCheckScope) {
         self.plan = plan
@@ -86,6 +91,7 @@ extension HealthCheckState {
     mutating func recordMachineResult(_ result: HealthCheckResult, at now: Instant) -> Bool {
         defer { assertInvariants() }
         recordKindOfFailure(result)
+        updateFailureSeries(with: result, at: now)
         machineCondition.record(result, at: now)
         machine?.isFailing = result != .passing
         guard !isPaused, result.counts else { return false }
@@ -97,6 +103,7 @@ extension HealthCheckState {
     /// Records a result for the running service, whose start was ordered at `start`.
     mutating func recordRunResult(_ result: HealthCheckResult, start: Instant, at now: Instant) {
         recordKindOfFailure(result)
+        if scope == .leader { updateFailureSeries(with: result, at: now) }
         if result == .passing { run.pass = .current }
         // The guard reports no failures during the grace period, so a service that has never passed
         // has been failing since its start.
@@ -104,32 +111,52 @@ extension HealthCheckState {
         assertInvariants()
     }
 
+    mutating func recordFailure(startedAt start: Instant) {
+        if !isOff, failureStart == nil { failureStart = start }
+    }
+
+    private mutating func updateFailureSeries(with result: HealthCheckResult, at now: Instant) {
+        if result == .passing { endFailureSeries(at: now) } else { recordFailure(startedAt: now) }
+    }
+
+    private mutating func endFailureSeries(at now: Instant) {
+        if failureStart.take() != nil { failureEnd = now }
+    }
+
     mutating func markLimitReached() { run.hasReachedLimit = true }
 
     /// Makes the run pass its check again, as after the restart of a unit.
-    mutating func requireNewPass() {
+    mutating func requireNewPass(at now: Instant) {
+        if scope == .leader { endFailureSeries(at: now) }
         run.condition = .unknown
         run.wasPassingWhenTurnedOff = false
         if run.pass == .current { run.pass = .outdated }
     }
 
-    mutating func forgetRun() { run = Run() }
+    mutating func forgetRun() {
+        run = Run()
+        if scope == .leader { failureStart = nil }
+    }
 
     /// Begins or ends a pause, after which no earlier result counts.
-    mutating func setPaused(_ isPaused: Bool) {
+    mutating func setPaused(_ isPaused: Bool, at now: Instant) {
         assert(isPaused != self.isPaused, "the guard repeats a pass only after a change")
         let wasPassing = condition.isPassing
         self.isPaused = isPaused
-        requireNewPass()
+        requireNewPass(at: now)
         run.wasPassingWhenTurnedOff = isOff && wasPassing
         machine?.result = nil
+        if isOff, !showsOutage { endFailureSeries(at: now) }
         if isOff { machineCondition.forgetPass() }
         assertInvariants()
     }
 
     mutating func setCheckingMachine(_ isOn: Bool) {
         machine = isOn ? Machine() : nil
-        if !isOn { machineCondition = .unknown }
+        if !isOn {
+            machineCondition = .unknown
+            failureStart = nil
+        }
         assertInvariants()
     }
 
@@ -179,13 +206,23 @@ extension HealthCheckState {
     /// Whether the service works on this machine, according to the check.
     var condition: Condition { scope == .all ? machineCondition : run.condition }
 
-    /// The condition by which the end of the current run is explained and dated.
+    /// The condition by which the end of the current run is explained.
     var runCondition: Condition { run.condition }
 
-    /// When the first check failed, once enough have failed in a row to be an outage.
-    var outageStart: Instant? {
-        guard case .failing(let since, let times, _) = condition else { return nil }
-        return times >= failureLimit ? since : nil
+    /// Whether enough checks have failed in a row to be an outage.
+    var showsOutage: Bool {
+        guard case .failing(_, let times, _) = condition else { return false }
+        return failureStart != nil && times >= failureLimit
+    }
+
+    /// Returns what the check says about an active run, unless it `showsOutage`.
+    ///
+    /// The first check comes after one interval. If it passes, the service is taken to have been up
+    /// from its start, or every move of 0.1 s would read 1.1 s.
+    func availability(ofRunActiveSince start: Instant) -> RunAvailability {
+        if failureStart != nil { return .doubtful }
+        guard plan == nil || isOff || condition.isPassing else { return .unchecked }
+        return .up(since: max(start, failureEnd))
     }
 
     /// Returns whether a pass is still awaited.
@@ -214,7 +251,6 @@ extension HealthCheckState.Condition {
     var isPassing: Bool { if case .passing = self { true } else { false } }
     var isFailing: Bool { error != nil }
     var error: String? { if case .failing(_, _, let error) = self { error } else { nil } }
-    var firstFailure: Instant? { if case .failing(let since, _, _) = self { since } else { nil } }
 
     fileprivate mutating func record(_ result: HealthCheckResult, at now: Instant) {
         switch (self, result.failure) {

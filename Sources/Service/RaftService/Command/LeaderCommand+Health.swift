@@ -124,18 +124,6 @@ extension LeaderCommand {
         check.recordRunResult(result, start: run.startOrderTime, at: now)
         if check.runCondition.isFailing != wasFailing { enterRunStage(.running, at: now) }
     }
-
-    /// Begins or ends an outage in `raftctl history`, according to the check of `--check-on all`.
-    ///
-    /// The history ignores a report that it already has.
-    func reportCheckToHistory<Machine>(of peer: inout RaftServer<Machine>, at now: Instant) {
-        guard settings.checkScope == .all, isRunning, let term = run?.term else { return }
-        if let start = check.outageStart {
-            peer.report(.ended(.failed, in: term, at: now, firstFailedCheck: start))
-        } else if check.condition.isPassing || (check.isOff && check.condition == .unknown) {
-            peer.report(.started(in: term, at: now))
-        }
-    }
 }
 
 extension ServiceServer {

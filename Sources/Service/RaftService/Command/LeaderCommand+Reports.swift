@@ -11,10 +11,6 @@ extension LeaderCommand {
     mutating func handleGuardReport<Machine>(
         _ report: GuardReport, on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) -> FailureReaction? {
-        // Under `--check-on all`, an outage ends only when the check passes too.
-        if case .started(let term, _) = report, term != .zero, settings.checkScope == .leader {
-            peer.report(.started(in: term, at: step.now))
-        }
         undoPromotionIfStandbyEnded(after: report)
         switch report {
         case .ready:
@@ -25,21 +21,21 @@ extension LeaderCommand {
         case .activating(run?.term):
             if run?.isStopping == false { enterRunStage(.starting, at: step.now) }
             run?.process = nil
-            check.requireNewPass()
+            reportAvailability(to: &peer, .running, at: step.now)
+            check.requireNewPass(at: step.now)
             advanceTrial(at: step.now)
         case .crashed(run?.term, let end):
-            reportDowntime(after: .restartedBySystemd, to: &peer, at: step.now)
             handleUnitCrash(end, &step)
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
         case .started(run?.term, let process): handleServiceStarted(process, &step)
         case .cannotStart(run?.term, let number, let reason):
-            reportDowntime(after: .failedStart, to: &peer, at: step.now)
+            reportEnd(as: .failedStart, to: &peer, at: step.now)
             return handleStartFailure(
                 .refused(errno: number, because: reason), in: run?.term ?? .zero, &step)
         case .cleaning(run?.term), .deactivating: run?.markCleaningUp()
         case .ended(run?.term, let end):
             guard let outcome = classify(end, at: step.now) else { break }
-            reportDowntime(after: outcome, to: &peer, at: step.now)
+            reportEnd(as: outcome, end.exit, to: &peer, at: step.now)
             return finishRun(end, as: outcome, &step)
         case .lingers(run?.term, let reason): markStuck(because: reason, &step)
         case .suspended(let process): updateSuspendedProcess(process, &step)
@@ -55,6 +51,8 @@ extension LeaderCommand {
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             unkillableProcess = "process \(process) cannot be ended: \(reason)"
             step.log(.processCannotBeKilled(settings.name, process, reason))
+        case .checkFailed(let start):
+            if check.isCheckingMachine || isRunning { check.recordFailure(startedAt: start) }
         case .checked(let result) where settings.checkScope == .all:
             handleMachineCheckResult(result, &step)
         case .checked(let result): handleRunCheckResult(result, &step)
@@ -81,7 +79,7 @@ extension LeaderCommand {
     mutating func handleGuardExit<Machine>(
         on peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) -> FailureReaction? {
-        reportDowntime(after: .lostGuard, to: &peer, at: step.now)
+        reportEnd(as: .lostGuard, to: &peer, at: step.now)
         guardState = .starting
         check.loseGuard()
         isGuardPaused = false
@@ -129,6 +127,8 @@ extension LeaderCommand {
         switch run.stage {
         case .starting:
             enterRunStage(.running, at: step.now)
+            self.run?.activeSince = step.now
+            self.run?.hasUnitCrashed = false
             unkillableProcess = nil
             if let result = check.machineResult { applyToRun(result, at: step.now) }
         case .running:

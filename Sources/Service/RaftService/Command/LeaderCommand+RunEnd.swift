@@ -21,8 +21,7 @@ extension LeaderCommand {
         guard let run else { return nil }
         let hasUsedLease = !run.isStandby && (run.isLeaseConfirmed || end.exit != nil)
         let stopTime = run.isStopping ? phaseStartTime : now
-        let noticeTime = run.leaseUntil - settings.plan.noticeBeforeEnd
-        let isAtLeaseEnd = hasUsedLease && stopTime >= noticeTime
+        let isAtLeaseEnd = hasUsedLease && stopTime >= noticeTime(of: run)
         switch end.reason {
         // This may be the kill that `raftd` sends if the guard does not stop the service in time.
         case .itself where end.exit == .signal(9), .lostGuard:
@@ -107,23 +106,10 @@ extension LeaderCommand {
     /// Records and logs the crash of a unit that systemd restarts by itself.
     mutating func handleUnitCrash(_ end: CommandEnd, _ step: inout ServiceStep) {
         guard let run else { return }
+        self.run?.hasUnitCrashed = true
         history.recordUnitCrash(in: summary(of: run), at: step.now)
         lastExit = ExitDescription(end)
         step.log(.commandEnded(settings, end, then: nil))
-    }
-
-    /// Begins an outage in `raftctl history`, if the outcome of the current run calls for one.
-    ///
-    /// If the machine was frozen, `now` may be long after the real end. A run cannot outlive its
-    /// lease, so the recorded time is capped at the end of the lease.
-    func reportDowntime<Machine>(
-        after outcome: RunOutcome, to peer: inout RaftServer<Machine>, at now: Instant
-    ) {
-        guard let run, let cause = outcome.consequences.downtime else { return }
-        // The wait for a silent systemd began when the units were found empty.
-        let end = min(outcome == .lostSystemd ? phaseStartTime : now, run.leaseUntil)
-        let firstFailure = check.runCondition.firstFailure
-        peer.report(.ended(cause, in: run.term, at: end, firstFailedCheck: firstFailure))
     }
 
     private func exitPolicy(after outcome: RunOutcome) -> ExitPolicy {

@@ -294,7 +294,8 @@ extension LeaderCommand {
         case .cannotStart(let failure):
             // The guard may have died while this peer was a follower, which began no outage.
             let term = node.durable.term
-            peer.report(.ended(.lostGuard, in: term, at: step.now, firstFailedCheck: nil))
+            let down = RunAvailability.down(.lostGuard, since: step.now, isFromFailedCheck: false)
+            peer.report(.run(down, in: term, at: step.now))
             return handleStartFailure(failure, in: term, &step)
         case .ready where isSystemdSilent: return nil
         case .ready:
@@ -332,7 +333,7 @@ extension LeaderCommand {
     mutating func setPaused(_ isPaused: Bool, _ step: inout ServiceStep) {
         if isPaused != self.isPaused {
             if isRunning, check.runCondition.isFailing { enterRunStage(.running, at: step.now) }
-            check.setPaused(isPaused)
+            check.setPaused(isPaused, at: step.now)
         }
         guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused

@@ -105,6 +105,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         _ inputs: [ServiceInput], _ step: inout ServiceStep
     ) {
         if let term = command?.interruptedTerm(at: step.now) { peer.report(.interrupted(in: term)) }
+        command?.reportAvailability(to: &peer, systemState, at: step.now)
         for input in inputs {
             handleInput(input, &step)
             syncPeerAndService(&step)
@@ -210,11 +211,11 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     ///
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndService(_ step: inout ServiceStep) {
-        command?.reportCheckToHistory(of: &peer, at: step.now)
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stopService(&step)
         }
         command?.setPaused(peer.isPaused, &step)
+        command?.reportAvailability(to: &peer, systemState, at: step.now)
         command?.advanceStartDoubts()
         peer.report(.state(command?.work ?? .ended))
         peer.report(.leaseInUse(until: command?.leaseInUseUntil ?? .zero))

@@ -71,7 +71,12 @@ package enum WallClock {
 
     /// Returns the time this many milliseconds ago, in the same format as ``timestamp``.
     package static func timestamp(millisecondsAgo: Int) -> String {
-        let time = Int(millisecondsSince1970) - millisecondsAgo
+        timestamp(of: date - .milliseconds(millisecondsAgo))
+    }
+
+    /// Returns a time since 1970 in the same format as ``timestamp``.
+    package static func timestamp(of date: Duration) -> String {
+        let time = Int(date.milliseconds)
         // The time can be negative on a machine that has not set its clock since the boot.
         let fraction = (time % 1_000 + 1_000) % 1_000
         return formatUTC("%Y-%m-%dT%H:%M:%S", (time - fraction) / 1_000)
@@ -87,12 +92,8 @@ package enum WallClock {
         formatUTC("%a, %d %b %Y %H:%M:%S GMT", seconds)
     }
 
-    /// The number of whole seconds since the start of 2026 in UTC, or zero if the clock shows an
-    /// earlier time.
-    package static var secondsSince2026: UInt64 {
-        let start: UInt64 = 1_767_225_600
-        return max(millisecondsSince1970 / 1_000, start) - start
-    }
+    /// The time since the start of 1970 in UTC, in whole milliseconds.
+    package static var date: Duration { .milliseconds(millisecondsSince1970) }
 
     /// The number of whole milliseconds since the start of 1970 in UTC.
     package static var millisecondsSince1970: UInt64 {

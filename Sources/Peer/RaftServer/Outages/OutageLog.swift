@@ -1,0 +1,55 @@
+internal import RaftWire
+
+/// The records of the most recent outages, in the order in which they have ended.
+struct OutageLog: Hashable, Sendable {
+    static let capacity = 256
+
+    /// After this many failures with one cause within an hour, the last record absorbs their
+    /// repeats, so that a crash loop does not push out the night's other records.
+    private static let failuresBeforeFolding = 8
+    private static let longestTimeBetweenRepeats = Duration.seconds(300)
+
+    private(set) var records: [OutageRecord] = []
+
+    func isNew(_ record: OutageRecord) -> Bool {
+        records.last { $0.outage.id == record.outage.id }.map(record.supersedes) ?? true
+    }
+
+    /// Adds a record, which replaces any other of the same outage.
+    mutating func append(_ record: OutageRecord) {
+        records.removeAll { $0.outage.id == record.outage.id }
+        records.append(record)
+        if records.count > Self.capacity { records.removeFirst() }
+    }
+
+    /// Returns the record that a leader keeps for an outage that it has just ended.
+    ///
+    /// Only leaders fold, so that all peers have the same records.
+    func folding(_ new: OutageRecord) -> OutageRecord {
+        let outage = new.outage
+        let similar = records.filter { $0.outage.reason.cause == outage.reason.cause }
+        let recent = similar.count { new.startDate - $0.endDate < .seconds(3_600) }
+        guard var last = similar.last, last.repeats > 0 || recent >= Self.failuresBeforeFolding,
+            new.endDate - last.endDate < Self.longestTimeBetweenRepeats,
+            outage.mayBeFolded, last.outage.mayBeFolded
+        else { return new }
+        last.timeBetweenRepeats += max(.zero, new.startDate - last.endDate)
+        last.repeats += 1
+        last.outage.length += outage.length
+        if let bound = outage.bound { last.outage.markLength(as: bound) }
+        if last.outage.reason != outage.reason { last.outage.reason.peer = nil }
+        return last
+    }
+
+    /// Keeps the ages of the records when the wall clock is set, except for those from the file.
+    mutating func redate(by offset: Duration, except restored: [OutageRecord]) {
+        let restored = Set(restored)
+        records = records.map { restored.contains($0) ? $0 : $0.redated(by: offset) }
+    }
+}
+
+extension Outage {
+    fileprivate var mayBeFolded: Bool {
+        !reason.cause.isByOperator && bound != .unknown && !lackedMajority
+    }
+}

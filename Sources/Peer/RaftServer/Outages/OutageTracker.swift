@@ -1,0 +1,192 @@
+internal import Raft
+internal import RaftWire
+
+/// Follows the current outage from one leader to the next, and measures it.
+///
+/// Only a leader says whether the service is up. Every peer keeps the latest such statement, and
+/// adds the time that passes on its own monotonic clock. Suppose that peer 1 is drained:
+///
+/// 1. Peer 1 tells its service to stop, and calls `markDown`. Its heartbeats now carry the outage.
+/// 2. After 2 s, so does its `TimeoutNow`, which peer 2 passes to `merge`.
+/// 3. Peer 2 is elected, and `lead` makes the outage its own.
+/// 4. Its service is up 1 s later. `markUp` returns an outage of 3 s, for the `OutageLog`.
+///
+/// If peer 1 loses its power instead, its last heartbeat has said that the service is up, and `lead`
+/// counts from there. Votes carry the statement too, because the winner may have been away.
+struct OutageTracker: Hashable, Sendable {
+    /// The latest statement, with the age that it had at `updateTime`.
+    private var latest: Availability
+    private var updateTime: Instant
+    /// When this leader's last outage ended, before which the next one cannot begin.
+    private var upSince = Instant.zero
+    /// When this peer was last seen to have neither a leader nor a majority.
+    var lastTimeWithoutMajority: Instant?
+
+    init(of id: NodeID, at now: Instant) {
+        let start = LeaderTime(.zero, sequence: 0)
+        let idle = Outage(.init(.idle, on: nil), id: start, bound: .atLeast)
+        latest = Availability(idle, from: id, at: start)
+        latest.wereAllPeersDown = true
+        updateTime = now
+    }
+
+    var time: LeaderTime { latest.time }
+    var isUp: Bool { latest.outage == nil }
+
+    func availability(at now: Instant) -> Availability {
+        var availability = latest
+        availability.age += now - updateTime
+        return availability
+    }
+
+    mutating func replace(with availability: Availability, at now: Instant) {
+        latest = availability
+        updateTime = now
+    }
+
+    /// Keeps the later of this peer's statement and another peer's.
+    mutating func merge(_ other: Availability, at now: Instant) {
+        let own = availability(at: now)
+        let isNewer = other.time == own.time ? !other.wereAllPeersDown : other.time > own.time
+        var merged = isNewer ? other : own
+        if isNewer, other.time.term == own.time.term, !own.wereAllPeersDown {
+            // A peer that was frozen reads old heartbeats, which the leader's clock gives away.
+            // The factor allows for clocks that run at different rates.
+            merged.age = max(other.age, own.age - (other.time - own.time) * 2)
+        }
+        merged.wereAllPeersDown = own.wereAllPeersDown && other.wereAllPeersDown
+        replace(with: merged, at: now)
+    }
+
+    /// Continues from the file `history`, unless this peer has heard something newer.
+    ///
+    /// `elapsed` is the time since the save, or `nil` if the wall clock is implausible.
+    mutating func restore(_ saved: Availability, after elapsed: Duration?, at now: Instant) {
+        guard saved.time > time || (saved.time == time && latest.wereAllPeersDown) else { return }
+        var restored = saved
+        restored.outage = saved.outageIfLeaderIsLost
+        restored.outage?.markLength(as: elapsed == nil ? .unknown : .atMost)
+        restored.age += elapsed ?? .zero
+        restored.wereAllPeersDown = latest.wereAllPeersDown
+        replace(with: restored, at: now)
+    }
+
+    /// Brings a leader's own statement up to date, and takes over the outage if it is newly elected.
+    mutating func lead(_ node: borrowing RaftNode, at now: Instant) {
+        if time.term != node.durable.term {
+            let outage = outageWithoutLeader(endedBy: node.cause, node.timing, at: now)
+            let start = LeaderTime(node.durable.term, sequence: 0)
+            replace(with: Availability(outage, from: node.id, at: start), at: now)
+        }
+        renewStatement(of: node, at: now)
+    }
+
+    private mutating func renewStatement(of node: borrowing RaftNode, at now: Instant) {
+        latest.outage?.length += latest.age + (now - updateTime)
+        latest.time = LeaderTime(time.term, sequence: node.sequenceNumber(at: now))
+        latest.age = .zero
+        updateTime = now
+    }
+
+    /// Returns the outage up to now, given that the last known leader no longer leads.
+    func outageWithoutLeader(endedBy election: ElectionCause?, _ timing: Timing, at now: Instant)
+        -> Outage
+    {
+        let last = availability(at: now)
+        let isHandOver = election == .leadershipTransfer
+        var outage = isHandOver ? last.outageAfterHandOver : last.outageIfLeaderIsLost
+        outage.length += last.age
+        guard !isHandOver, outage.reason.cause != .idle else { return outage }
+
+        let loss = Outage.Reason(election == .refused ? .died : .silent, on: last.leader)
+        if last.wereAllPeersDown {
+            outage.wereAllPeersDown = true
+        } else if outage.reason == .init(.silent, on: last.leader) {
+            outage.reason = loss
+        } else if election != .deposed, !last.hasAnnouncedDeparture {
+            // The lost leader may have started the service before it could say so.
+            outage.markLength(as: .atMost)
+            outage.laterFailure = outage.laterFailure ?? loss
+        }
+        // Followers do not hear each other, so every election begins without a majority.
+        let isolation = lastTimeWithoutMajority.map { last.age - (now - $0) } ?? .zero
+        guard isolation > timing.majoritySilence else { return outage }
+        outage.timeWithoutMajority += isolation
+        // It may have been the others that left.
+        outage.laterFailure = last.outage?.laterFailure
+        return outage
+    }
+
+    /// Begins an outage of this peer's service, or adds a cause to the current one.
+    mutating func markDown(
+        _ cause: Outage.Cause, since start: Instant, isFromFailedCheck: Bool,
+        on node: borrowing RaftNode, at now: Instant
+    ) {
+        let reason = Outage.Reason(cause, on: node.id)
+        guard var outage = latest.outage, outage.reason.cause != .idle else {
+            if !isUp, cause.isPlanned || cause == .ended { return }
+            renewStatement(of: node, at: now)
+            var outage = Outage(reason, id: time, bound: latest.outage?.bound)
+            outage.length = now - max(start, upSince)
+            outage.isFromFailedCheck = isFromFailedCheck
+            latest.outage = outage
+            return
+        }
+        if isExplanationPending, !cause.isPlanned || cause == .shutdown {
+            outage.reason = reason
+        } else if !cause.isPlanned, cause != .ended {
+            outage.addLaterFailure(reason, in: time.term)
+        } else if isFromFailedCheck {
+            outage.addLaterFailure(.init(.check, on: node.id), in: time.term)
+        }
+        latest.outage = outage
+    }
+
+    /// Whether this leader's run has ended, and its guard has not said why, as during the cleanup.
+    private var isExplanationPending: Bool {
+        latest.outage?.reason.cause == .ended && latest.outage?.id.term == time.term
+    }
+
+    /// Marks the length as a bound, because a run was stopped before its first check.
+    mutating func markPossiblyUp() { latest.outage?.markLength(as: .atMost) }
+
+    /// Takes back the outage of a command that turns out to have finished its work.
+    mutating func markResting() { if isExplanationPending { latest.outage = nil } }
+
+    /// Ends this leader's outage, and returns it if it is worth a record.
+    mutating func markUp(since end: Instant) -> Outage? {
+        guard var outage = latest.outage.take() else { return nil }
+        upSince = end
+        outage.length = .milliseconds(max(0, (outage.length + (end - updateTime)).milliseconds))
+        return outage.reason.cause == .idle ? nil : outage
+    }
+}
+
+extension Availability {
+    /// Whether the outage itself explains why its leader is no longer heard.
+    fileprivate var hasAnnouncedDeparture: Bool {
+        guard let reason = outage?.reason, reason.peer == leader else { return false }
+        return [.stopped, .shutdown, .lease, .network, .steppedDown].contains(reason.cause)
+    }
+
+    fileprivate var outageIfLeaderIsLost: Outage {
+        outage ?? Outage(.init(.silent, on: leader), id: time, bound: .atMost)
+    }
+
+    /// A leader hands over without an outage only while its command rests.
+    fileprivate var outageAfterHandOver: Outage {
+        outage ?? Outage(.init(.idle, on: leader), id: time)
+    }
+}
+
+extension Outage {
+    fileprivate mutating func addLaterFailure(_ failure: Reason, in term: Term) {
+        let isAfterMove = failure.peer != reason.peer || (reason.cause.isPlanned && term != id.term)
+        if isAfterMove, laterFailure == nil { laterFailure = failure }
+    }
+}
+
+extension Timing {
+    /// How long leaderless peers that can reach each other may go without a message.
+    var majoritySilence: Duration { electionTimeout.upperBound + .milliseconds(500) }
+}

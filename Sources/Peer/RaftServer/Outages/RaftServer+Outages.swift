@@ -1,0 +1,221 @@
+package import Raft
+package import RaftWire
+
+/// What a peer knows about the outages of the service, for `raftctl history`.
+///
+/// No election, hand-over or start reads any of this.
+struct OutageHistory: Hashable, Sendable {
+    var tracker: OutageTracker
+    var log = OutageLog()
+    var exchange = AvailabilityExchange()
+    fileprivate var electionTime = Instant.zero
+    fileprivate var awaitsFirstCheck = false
+    /// The outages that this leader has ended in the current step.
+    fileprivate var unannounced: [OutageRecord] = []
+
+    fileprivate var owner: UInt64?
+    fileprivate var restored: SavedHistory?
+    fileprivate var hasUnsavedChange = true
+    fileprivate var lastSaveTime = Instant.zero
+    fileprivate var savedOutage: LeaderTime?
+
+    /// How often the file learns that the service is still up, which bounds a total power cut.
+    fileprivate static let stampInterval = Duration.seconds(30)
+    fileprivate static let shortestSaveInterval = Duration.milliseconds(700)
+
+    init(of id: NodeID, restoring saved: SavedHistory?, at now: Instant) {
+        tracker = OutageTracker(of: id, at: now)
+        restored = saved
+        owner = saved?.owner
+        for record in saved?.records ?? [] { log.append(record) }
+    }
+}
+
+/// What the service's clients get from this peer's run.
+package enum RunAvailability: Hashable, Sendable {
+    case up(since: Instant)
+    case down(Outage.Cause, since: Instant, isFromFailedCheck: Bool)
+    /// The run is active, and its first check will show whether it is up.
+    case unchecked
+    /// A check has failed, but that is no outage yet.
+    case doubtful
+    /// An unchecked command has exited with 0.
+    case resting
+}
+
+extension RaftServer {
+    /// Whether the cluster has a service, or a library's peer has work.
+    var tracksOutages: Bool {
+        settings.hasCommand.map { $0 || lacksCommand } ?? (node.host.recentRuns != nil)
+    }
+
+    mutating func advanceOutageAsLeader(at now: Instant) {
+        guard node.isLeader, tracksOutages else { return }
+        if outages.tracker.time.term != node.durable.term { outages.electionTime = now }
+        outages.tracker.lead(node, at: now)
+    }
+
+    mutating func beginOutageStep(at now: Instant) {
+        guard tracksOutages else { return }
+        advanceOutageAsLeader(at: now)
+        guard !node.hasRecentLeaderContact(at: now) else { return }
+        let heard = peers.peersHeard(since: now - node.timing.majoritySilence) + [node.id]
+        if !node.membership.isQuorum(where: heard.contains) {
+            outages.tracker.lastTimeWithoutMajority = now
+        }
+    }
+
+    mutating func recordRun(_ availability: RunAvailability, in term: Term, at now: Instant) {
+        leaderHistory.recordRun(availability, of: node.id, in: term)
+        defer { outages.awaitsFirstCheck = availability == .unchecked }
+        if outages.tracker.time.term != term { advanceOutageAsLeader(at: now) }
+        guard outages.tracker.time.term == term else { return }
+        switch availability {
+        case .unchecked, .doubtful: break
+        case .resting: outages.tracker.markResting()
+        case .down(let cause, let start, let isFromFailedCheck):
+            if outages.awaitsFirstCheck, cause.isPlanned { outages.tracker.markPossiblyUp() }
+            outages.tracker.markDown(
+                cause, since: start, isFromFailedCheck: isFromFailedCheck, on: node, at: now)
+        case .up(let end):
+            guard node.isLeader, let outage = outages.tracker.markUp(since: end) else { return }
+            var record = OutageRecord(
+                outage, endDate: wallClock.date(at: end), term: term, leader: node.id)
+            record.electionDate = wallClock.date(at: outages.electionTime)
+            record.electionCause = node.cause
+            keepRecord(outages.log.folding(record))
+            outages.unannounced.append(addingAddresses(to: record))
+            outages.exchange.repeatUntil = now + AvailabilityExchange.repeatDuration
+        }
+    }
+
+    mutating func keepRecord(_ record: OutageRecord) {
+        guard outages.log.isNew(record) else { return }
+        outages.log.append(addingAddresses(to: record))
+        outages.hasUnsavedChange = true
+    }
+
+    private func addingAddresses(to record: OutageRecord) -> OutageRecord {
+        // Peers that share a host are known by their ids.
+        let hosts = Set(settings.peers.map { $0.address.split(separator: ":").dropLast() })
+        guard hosts.count == settings.peers.count else { return record }
+        var record = record
+        for peer in record.namedPeers where record.addresses[peer] == nil {
+            guard let address = settings.address(of: peer) ?? node.record?[peer]?.address,
+                address.utf8.count <= OutageRecord.maximumAddressBytes
+            else { continue }
+            record.addresses[peer] = address
+        }
+        return record
+    }
+
+    mutating func finishOutageStep(_ step: inout ServerStep) {
+        guard tracksOutages else { return }
+        if !outages.unannounced.isEmpty {
+            step.log(outages.unannounced.map(LogLine.outageEnded))
+            outages.unannounced = []
+            // This leader may not live to send its next heartbeat.
+            probeOtherMembers(&step)
+        }
+        sendUpdatesToBusyFollowers(&step)
+        forgetOutagesOfOtherCluster(at: step.now)
+        saveHistoryIfDue(&step)
+    }
+
+    func outagePage(at now: Instant) -> OutagePage {
+        let last = outages.tracker.availability(at: now)
+        var page = OutagePage(date: wallClock.date(at: now), time: last.time)
+        page.records = outages.log.records.reversed()
+        page.clusterID = node.record?.clusterID
+        page.awaitsFirstCheck = node.isLeader && outages.awaitsFirstCheck
+        var current = last.outage
+        if !node.hasRecentLeaderContact(at: now) {
+            current = outages.tracker.outageWithoutLeader(endedBy: nil, node.timing, at: now)
+        } else if !node.isLeader, outages.exchange.confirmedTerm != last.time.term {
+            current = nil
+        }
+        if let current, current.reason.cause != .idle {
+            page.current = OutageRecord(
+                current, endDate: page.date, term: last.time.term, leader: last.leader)
+        }
+        return page
+    }
+}
+
+// The file `history`.
+extension RaftServer {
+    mutating func setWallClock(to date: Duration, at now: Instant) {
+        let jump = date - wallClock.date(at: now)
+        let isFirstReading = wallClock.date == .zero
+        wallClock = WallClockReading(date: date, readTime: now)
+        guard isFirstReading || abs(jump.milliseconds) > 1_000 else { return }
+        forgetOutagesOfOtherCluster(at: now)
+        outages.log.redate(by: jump, except: outages.restored?.records ?? [])
+        outages.hasUnsavedChange = true
+        guard let saved = outages.restored?.lastUpdate else { return }
+        let elapsed = date - saved.date
+        let isPlausible =
+            elapsed >= .zero && elapsed < .seconds(365 * 86_400)
+            && saved.date >= WallClockReading.startOf2026
+        outages.tracker.restore(saved.availability, after: isPlausible ? elapsed : nil, at: now)
+    }
+
+    private mutating func forgetOutagesOfOtherCluster(at now: Instant) {
+        let owner = node.record?.clusterID ?? node.disk ?? 0
+        guard owner != outages.owner else { return }
+        if let old = outages.owner, old != node.disk, node.record?.ancestors.contains(old) != true {
+            outages = OutageHistory(of: node.id, restoring: nil, at: now)
+        }
+        outages.owner = owner
+        outages.hasUnsavedChange = true
+    }
+
+    private mutating func saveHistoryIfDue(_ step: inout ServerStep) {
+        let elapsed = step.now - outages.lastSaveTime
+        // A flush in the middle of a failover could delay that of a vote.
+        guard elapsed >= OutageHistory.shortestSaveInterval,
+            outages.hasUnsavedChange || elapsed >= OutageHistory.stampInterval
+        else { return }
+        let last = outages.tracker.availability(at: step.now)
+        if let outage = last.outage {
+            guard outages.hasUnsavedChange || outage.id != outages.savedOutage,
+                outage.length + last.age > node.timing.majoritySilence
+            else { return }
+        } else {
+            guard outages.hasUnsavedChange || node.hasRecentLeaderContact(at: step.now) else {
+                return
+            }
+        }
+        guard let history = historyToSave(at: step.now) else { return }
+        step.output.actions.history = history
+        outages.hasUnsavedChange = false
+        outages.lastSaveTime = step.now
+        outages.savedOutage = last.outage?.id
+    }
+
+    /// Returns what the file should contain, or `nil` if this process has learned nothing.
+    package func historyToSave(at now: Instant) -> SavedHistory? {
+        let last = outages.tracker.availability(at: now)
+        guard tracksOutages, let owner = outages.owner, !last.wereAllPeersDown else { return nil }
+        return SavedHistory(
+            owner: owner, lastUpdate: AvailabilityUpdate(last, date: wallClock.date(at: now)),
+            records: outages.log.records)
+    }
+}
+
+extension LogLine {
+    fileprivate static func outageEnded(_ record: OutageRecord) -> LogLine {
+        let outage = record.outage
+        let fields: [LogField?] = [
+            .term(record.term), .reason(outage.reason.cause.rawValue),
+            outage.reason.peer.map { .otherPeer($0) },
+            outage.knownLength.map { .duration("down", $0) },
+            outage.bound.map { .text("bound", $0.rawValue) },
+        ]
+        let length = outage.bound == .unknown ? "an unknown time" : outage.lengthInWords
+        let why = outage.explanation { record.host(of: $0) ?? "peer \($0)" }
+        return LogLine(
+            .info, "outageEnded", fields.compactMap(\.self),
+            "the service was down for \(length): \(why)")
+    }
+}

@@ -1,0 +1,60 @@
+package import Raft
+
+// The journal and `raftctl history` describe an outage in the same words.
+extension Outage {
+    package var lengthInWords: String {
+        switch bound {
+        case nil: length.inWords
+        case .atMost: "at most \(length.inWords)"
+        case .atLeast: "at least \(length.inWords)"
+        case .unknown: "unknown"
+        }
+    }
+
+    package func explanation(naming name: (NodeID) -> String) -> String {
+        func describe(_ reason: Reason) -> String {
+            reason.cause.description(on: reason.peer.map(name) ?? "several machines")
+        }
+        // A peer that hears nobody cannot tell whether the leader has left, or all the others.
+        if reason.cause == .silent, wereAllPeersDown {
+            return "all peers were down, as after a power cut"
+        }
+        if [.silent, .lease].contains(reason.cause), lackedMajority, let leader = reason.peer {
+            return "the majority was lost while \(name(leader)) led"
+        }
+        var text = describe(reason)
+        if isFromFailedCheck, reason.cause.isPlanned, reason.cause != .paused {
+            text += ", after a failed health check"
+        }
+        if let laterFailure { text += "; then \(describe(laterFailure))" }
+        if wereAllPeersDown { return text + "; all peers were down" }
+        return lackedMajority ? text + "; no majority was left" : text
+    }
+}
+
+extension Outage.Cause {
+    fileprivate func description(on machine: String) -> String {
+        switch self {
+        case .idle, .ended: "the service stopped on \(machine)"
+        case .steppedDown: "\(machine) gave up the leadership"
+        case .requested: "\(machine) handed over on request"
+        case .drained: "\(machine) was drained"
+        case .paused: "the service was down during a pause on \(machine)"
+        case .stopped: "raftd was stopped or restarted on \(machine)"
+        case .shutdown: "\(machine) was shut down or rebooted"
+        case .removed: "\(machine) left the cluster"
+        case .priority: "\(machine) handed over to a preferred machine"
+        case .failed: "the service failed on \(machine)"
+        case .start: "the service failed to start on \(machine)"
+        case .check: "the health check failed on \(machine)"
+        case .checkTimeout: "the health check timed out on \(machine)"
+        case .address: "the address could not be kept on \(machine)"
+        case .lostGuard: "raftd's guard process was killed on \(machine)"
+        case .systemdSilent: "systemd did not answer on \(machine)"
+        case .network: "the network failed on \(machine)"
+        case .lease: "\(machine) could not reach a majority in time"
+        case .died: "raftd died on \(machine)"
+        case .silent: "\(machine) stopped answering"
+        }
+    }
+}

@@ -1,0 +1,157 @@
+internal import RaftCommandLine
+internal import Raft
+internal import RaftClient
+internal import RaftVerdict
+internal import RaftWire
+
+extension LeaderTimeline {
+    /// Renders the table that `raftctl history` prints, oldest row first.
+    ///
+    /// A terminal, which has a `width`, gets a row for each outage. A pipe gets a row for each
+    /// leader and each gap under one, as does a cluster without outages. `clock` formats a time as a
+    /// timestamp.
+    func historyTableLines(
+        _ paint: TextPainter, _ machines: MachineNames, at now: Instant, width: Int? = nil,
+        clock: (EventTime) -> String
+    ) -> [String] {
+        if width != nil, !outages.isEmpty {
+            var table = outageTable(machines, clock: clock)
+            table.removeColumns([["TERM"], ["BACK ON"]], toFit: width)
+            return table.lines(paint, width: width)
+        }
+        guard !tenures.isEmpty else { return ["the peers remember no leader"] }
+        var table = leaderTable(machines, at: now, clock: clock)
+        if outages.isEmpty, !hasService || tenures.count == 1 {
+            table.removeColumns(["SERVICE GAP"])
+            if tenures.allSatisfy({ $0.gap == nil }) {
+                table.removeColumns([["GAP BEFORE"]], toFit: width)
+            }
+        } else if leaderlessSince == nil {
+            table.removeColumns([["LED FOR", "GAP BEFORE"]], toFit: width)
+        }
+        return table.lines(paint, width: width)
+    }
+
+    private func leaderTable(
+        _ machines: MachineNames, at now: Instant, clock: (EventTime) -> String
+    ) -> Table {
+        let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
+        var table = Table(
+            columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
+            rows: tenures.flatMap { $0.leaderTableRows(machines, at: now, clock: clock) })
+        if let since = leaderlessSince {
+            table.rows.append([
+                "\(clock(since))", "-", .init("nobody", .bad),
+                .init(now - since, tenures.last?.endBound), "-", .init(leaderlessOutage),
+                "no leader now",
+            ])
+        }
+        return table
+    }
+
+    private func outageTable(_ machines: MachineNames, clock: (EventTime) -> String) -> Table {
+        var rows = tenures.flatMap { $0.outageTableRows(machines) }
+        if let listed = leaderlessOutage {
+            let length = Table.Cell(listed.outage.lengthInWords, .bad)
+            rows.append((listed.since, [length, "-", "-", "\(listed.why); no leader now"]))
+        }
+        var table = Table(
+            columns: [
+                ("BEGAN", false), ("DOWN FOR", true), ("BACK ON", false), ("TERM", true),
+                ("WHY", false),
+            ],
+            rows: [])
+        // The date gets a line of its own, which leaves room for the cause.
+        var lastDay: Substring?
+        for (since, cells) in rows {
+            let timestamp = clock(since)
+            let day = timestamp.prefix { $0 != "T" }
+            if day != lastDay { table.rows.append([.init("\(day) (UTC)", .faint)]) }
+            lastDay = day
+            table.rows.append(
+                ["\(timestamp.dropFirst(day.count + 1).prefix { $0 != "." })"] + cells)
+        }
+        // Peers share a host when somebody is learning Raft, and only they need the term.
+        if !machines.hasSharedHosts { table.removeColumns(["TERM"]) }
+        return table
+    }
+}
+
+extension LeaderTimeline.Tenure {
+    /// Returns how long this leader has led, counting up to `now` if it still leads.
+    func leadershipDuration(at now: Instant) -> Duration { (until ?? EventTime(now)) - since }
+
+    var electionInWords: String {
+        hasLeaderGivenWay ? LeaseRelease.explanation : cause?.leaderChangeCauseDescription ?? ""
+    }
+
+    /// Returns the row for this tenure, followed by a row for each outage during it.
+    fileprivate func leaderTableRows(
+        _ machines: MachineNames, at now: Instant, clock: (EventTime) -> String
+    ) -> [[Table.Cell]] {
+        let term = leadership.term
+        let leader = leadership.leader
+        let name =
+            recordedName ?? (machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader))
+        let first: [Table.Cell] = [
+            "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
+            .init(leadershipDuration(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
+            .init(outageBefore), .init(outageBefore?.whyWithState ?? electionInWords),
+        ]
+        return outages.reduce(into: [first]) { rows, gap in
+            rows.append([
+                "\(clock(gap.since))", "\(term)", "\(name)", "", "", .init(gap),
+                "\(gap.whyWithState)",
+            ])
+        }
+    }
+
+    /// Returns a row for each outage that this leader has ended, and one for an election that no
+    /// record explains.
+    fileprivate func outageTableRows(_ machines: MachineNames) -> [(EventTime, [Table.Cell])] {
+        let name = Table.Cell(recordedName ?? machines.name(of: leadership.leader))
+        let term: Table.Cell = "\(leadership.term)"
+        var rows: [(EventTime, [Table.Cell])] = []
+        if outageBefore == nil, !isWithinOutage, !beganEarlier {
+            let isStart = cause == ElectionCause.firstStart.rawValue
+            let why = isStart ? "the cluster started" : electionInWords
+            rows.append((since, [isStart ? "-" : "unknown", name, term, .init(why)]))
+        }
+        for listed in [outageBefore].compactMap(\.self) + outages {
+            let isDown = listed.state == .down
+            let length = Table.Cell(listed.outage.lengthInWords, isDown ? .bad : .plain)
+            rows.append(
+                (listed.since, [length, isDown ? "-" : name, term, .init(listed.whyWithState)]))
+        }
+        return rows
+    }
+}
+
+extension Table.Cell {
+    fileprivate init(_ listed: ListedOutage?) {
+        guard let outage = listed?.outage, outage.bound != .unknown else {
+            self = "-"
+            return
+        }
+        self.init(outage.lengthInWords)
+    }
+
+    /// Creates a cell for a duration, with "at most" or "at least" in front if the duration is only
+    /// a bound.
+    ///
+    /// An unknown duration appears as a hyphen.
+    fileprivate init(_ duration: Duration?, _ bound: LeaderTimeline.DurationBound?) {
+        let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
+        self.init(duration.map { words + $0.inWords } ?? "-")
+    }
+}
+
+extension String {
+    /// A readable description of this one-word code for the cause of an election or a step-down.
+    ///
+    /// An unknown code is returned unchanged.
+    var leaderChangeCauseDescription: String {
+        ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
+            .description ?? printable
+    }
+}

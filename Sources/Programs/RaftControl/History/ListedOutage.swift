@@ -1,0 +1,85 @@
+internal import Raft
+internal import RaftClient
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftVerdict
+internal import RaftWire
+
+/// An outage as `raftctl history` and the live page show it.
+struct ListedOutage: Equatable {
+    enum State { case over, unchecked, down }
+
+    var outage: Outage
+    let since: EventTime
+    let state: State
+    var why: String
+    var times: UInt64 = 1
+
+    var whyWithState: String {
+        switch state {
+        case .over: why
+        case .unchecked: why + "; it has started, but is not checked yet"
+        case .down: why + "; it is still down"
+        }
+    }
+
+    /// Writes an element of `gaps`.
+    func write(to json: inout JSONWriter, clock: (EventTime) -> String) {
+        let cause = ServiceDowntime.Cause(
+            outage.reason.cause, isFromFailedCheck: outage.isFromFailedCheck)
+        json.write(clock(since), "since")
+        json.write(milliseconds: outage.knownLength ?? .zero, "milliseconds")
+        if let bound = outage.bound { json.write(bound == .atMost ? "atMost" : "atLeast", "is") }
+        json.write(state == .over, "isOver")
+        json.write(cause.rawValue, "cause")
+        json.write(why, "why")
+        writeDetails(to: &json)
+    }
+
+    /// Writes the fields of the leader that has inherited this outage.
+    func writeAsGapBefore(to json: inout JSONWriter, clock: (EventTime) -> String) {
+        if let length = outage.knownLength {
+            json.write(milliseconds: length, "noServiceBeforeMilliseconds")
+            if let bound = outage.bound { json.write(bound.rawValue, "noServiceBeforeIs") }
+        }
+        json.write(clock(since), "noServiceSince")
+        if state != .over { json.write(true, "stillDown") }
+        writeDetails(to: &json)
+    }
+
+    private func writeDetails(to json: inout JSONWriter) {
+        if outage.isFromFailedCheck { json.write(true, "fromFailedCheck") }
+        json.write(outage.reason.cause.rawValue, "reason")
+        json.write(outage.reason.peer?.number, "reasonPeer")
+        if times > 1 { json.write(times, "times") }
+    }
+}
+
+extension ListedOutage {
+    init(_ record: OutageRecord, _ state: State, _ machines: MachineNames, _ clock: HistoryClock) {
+        self.init(
+            outage: record.outage, since: clock.time(of: record.startDate), state: state,
+            why: record.outage.explanation {
+                record.host(of: $0)?.printable ?? machines.name(of: $0)
+            },
+            times: record.repeats + 1)
+        if state == .unchecked { outage.bound = outage.bound ?? .atMost }
+        if times > 1 { why += ", \(times) times in \((record.endDate - record.startDate).inWords)" }
+    }
+
+    /// Shows a gap that a leader of 0.9.0 or earlier has measured, without the stop and the start-up.
+    init(
+        _ gap: ServiceDowntime, in tenure: LeaderTimeline.Tenure, _ machines: MachineNames,
+        at now: Instant
+    ) {
+        let cause = Outage.Cause(rawValue: gap.cause == .stopped ? "ended" : gap.cause.rawValue)
+        var outage = Outage(
+            .init(cause ?? .ended, on: tenure.leadership.leader),
+            id: LeaderTime(tenure.leadership.term, sequence: 0), bound: .atLeast)
+        outage.length = (gap.until ?? now - tenure.since) - gap.from
+        outage.isFromFailedCheck = gap.isFromFailedCheck
+        self.init(
+            outage: outage, since: tenure.since + gap.from, state: gap.until == nil ? .down : .over,
+            why: outage.explanation(naming: machines.name))
+    }
+}
