@@ -24,12 +24,10 @@ struct LeaderGapTests {
             peer: NodeID(peer),
             changes: [
                 .init(
-                    term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0),
-                    serviceStartTime: peer == 1 ? eventTime(10) : nil),
+                    term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0)),
                 .init(term: Term(isOrdered ? 2 : 1), leader: nil, cause: cause, at: eventTime(end)),
                 .init(
-                    term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(next),
-                    serviceStartTime: peer == 2 ? eventTime(next + 150) : nil),
+                    term: Term(2), leader: NodeID(2), cause: nil, at: eventTime(next)),
             ])
     }
 
@@ -46,19 +44,18 @@ struct LeaderGapTests {
     }
 
     @Test(
-        "after a leader hangs, the leaderless gap and the service's downtime are shown as upper bounds"
+        "after a leader hangs, the leaderless gap is shown as an upper bound"
     )
     func hang() throws {
         let follower = history(of: 2, end: 1_000, "silent", next: 1_200)
         let woken = history(of: 1, end: 5_000, "higherTerm", next: 5_000)
-        #expect(cells(follower, woken) == ["7.8 s", "at most 200 ms", "at most 350 ms"])
+        #expect(cells(follower, woken) == ["7.8 s", "at most 200 ms"])
         let json = LeaderTimeline([follower]).historyJSON(
             of: try cluster(of: 2), at: instant(9_000)
         ) {
             _ in ""
         }
         #expect(json.contains(#""nobodyBeforeIs":"atMost""#))
-        #expect(json.contains(#""noServiceBeforeIs":"atMost""#))
     }
 
     @Test(
@@ -66,9 +63,9 @@ struct LeaderGapTests {
     )
     func crash() {
         let ordered = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_200)
-        #expect(cells(ordered) == ["7.8 s", "200 ms", "350 ms"])
+        #expect(cells(ordered) == ["7.8 s", "200 ms"])
         let refused = history(of: 2, end: 1_000, "refused", next: 1_200)
-        #expect(cells(refused) == ["7.8 s", "at most 200 ms", "at most 350 ms"])
+        #expect(cells(refused) == ["7.8 s", "at most 200 ms"])
     }
 
     /// Returns the gap before the second leader, and checks that it does not depend on the order of

@@ -63,116 +63,6 @@ struct LeaderTimelineTests {
                 """)
     }
 
-    /// Returns a timeline of three leaders, of which the first two remember when they started the
-    /// service.
-    private func services() -> LeaderTimeline {
-        func change(_ time: UInt64, _ term: UInt64, _ leader: UInt64?, _ command: UInt64? = nil)
-            -> ReportedLeaderChanges.Change
-        {
-            ReportedLeaderChanges.Change(
-                term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
-                at: eventTime(time), serviceStartTime: command.map(eventTime))
-        }
-        return LeaderTimeline([
-            ReportedLeaderChanges(
-                peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
-            ReportedLeaderChanges(
-                peer: NodeID(2),
-                changes: [change(101, 1, 1), change(500, 2, nil), change(555, 2, 2, 900)]),
-            ReportedLeaderChanges(
-                peer: NodeID(3),
-                changes: [change(561, 2, 2), change(1_500, 3, nil), change(1_510, 3, 3)]),
-        ])
-    }
-
-    @Test(
-        "the service's downtime after a leader change lasts until the new leader has started the service"
-    )
-    func service() {
-        #expect(services().tenures.map(\.gap) == [nil, .milliseconds(55), .milliseconds(10)])
-        let gaps = services().tenures.map { $0.downtimeBeforeServiceStart(at: instant(2_000)) }
-        #expect(gaps == [nil, .milliseconds(400), .milliseconds(500)])
-    }
-
-    /// Returns a timeline in which each leader remembers only its own tenure and when it first
-    /// started the service.
-    private func timelineOfOwnTenures(
-        _ leaders: [(peer: UInt64, from: UInt64, to: UInt64?, command: UInt64?)]
-    ) -> LeaderTimeline {
-        LeaderTimeline(
-            zip(UInt64(1)..., leaders).map { term, leader in
-                func change(_ id: UInt64?, _ time: UInt64, _ command: UInt64? = nil)
-                    -> ReportedLeaderChanges.Change
-                {
-                    .init(
-                        term: Term(term), leader: id.map { NodeID($0) }, cause: "silent",
-                        at: eventTime(time), serviceStartTime: command.map(eventTime))
-                }
-                return ReportedLeaderChanges(
-                    peer: NodeID(leader.peer),
-                    changes: [change(leader.peer, leader.from, leader.command)]
-                        + (leader.to.map { [change(nil, $0)] } ?? []))
-            })
-    }
-
-    @Test(
-        "the service's downtime is measured from the end of the last leader that actually ran the service"
-    )
-    func leaderWithoutService() {
-        let timeline = timelineOfOwnTenures([
-            (1, 100, 1_000, 200), (2, 1_050, 61_000, nil), (3, 61_040, nil, 61_100),
-        ])
-        #expect(
-            timeline.tenures.map { $0.downtimeBeforeServiceStart(at: instant(70_000)) }
-                == [nil, nil, .milliseconds(60_100)])
-        #expect(timeline.tenures.map(\.gap) == [nil, .milliseconds(50), .milliseconds(40)])
-    }
-
-    @Test(
-        "the service's downtime keeps growing while the service is down, whether or not there is a leader"
-    )
-    func growingGap() {
-        func last(_ timeline: LeaderTimeline) -> String? {
-            timeline.historyTableLines(TextPainter(isOn: false), machines, at: instant(5_000)) {
-                _ in "x"
-            }.last
-        }
-        let led = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
-        #expect(led?.contains("2    3.9 s       50 ms        4.0 s") == true, "\(led ?? "")")
-        let nobody = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, 1_500, nil)]))
-        #expect(nobody == "x         -  nobody    3.5 s           -        4.0 s  no leader now")
-        let known = last(timelineOfOwnTenures([(1, 100, 1_000, 200), (2, 1_050, 1_500, 1_100)]))
-        #expect(known == "x         -  nobody    3.5 s           -        3.5 s  no leader now")
-    }
-
-    @Test("the history reports no service downtime if no leader is known to have started a service")
-    func noService() {
-        let timeline = LeaderTimeline([
-            history(of: 2, [(100, 1, 1), (500, 1, nil), (600, 2, 2), (900, 2, nil)])
-        ])
-        #expect(
-            timeline.tenures.map { $0.downtimeBeforeServiceStart(at: instant(2_000)) } == [
-                nil, nil,
-            ])
-        #expect(timeline.currentServiceDowntime(at: instant(2_000)) == nil)
-    }
-
-    @Test(
-        "the history table has a SERVICE GAP column if the service's downtime is known for any leader"
-    )
-    func serviceColumn() {
-        #expect(
-            services().historyTableLines(TextPainter(isOn: false), machines, at: instant(2_000)) {
-                _ in "x"
-            }
-                == [
-                    "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
-                    "x         1       1   400 ms           -            -  the previous leader's process died",
-                    "x         2       2   945 ms       55 ms       400 ms  the previous leader's process died",
-                    "x         3       3   490 ms       10 ms       500 ms  the previous leader's process died",
-                ])
-    }
-
     @Test("the gap between two leaders is unknown if no peer remembers losing the old leader")
     func forgotten() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (500, 2, 2)])])
@@ -290,7 +180,7 @@ struct LeaderTimelineTests {
             of: NodeID(1),
             [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
         #expect(history.changes.map(\.at) == [eventTime(100)])
-        #expect(history.changes.map(\.serviceStartTime) == [eventTime(700)])
+        #expect(history.hasService)
     }
 
     @Test("raftctl history --json prints one object for each leader's tenure")
@@ -332,15 +222,13 @@ struct LeaderTimelineTests {
         #expect(Duration.milliseconds(milliseconds).inWords == words)
     }
 
-    @Test("a leader's own report decides when it began, and any report adds its cause or service")
+    @Test("a leader's own report decides when it began, and any report adds its cause")
     func ownReport() throws {
         let own = ReportedLeaderChanges(
             peer: NodeID(1),
             changes: [
                 .init(
                     term: Term(1), leader: NodeID(1), cause: "handover", at: eventTime(300),
-                    serviceStartTime: eventTime(400),
-                    gaps: [.init(.lease, from: .seconds(1), until: .seconds(2))],
                     hasLeaderGivenWay: true)
             ])
         func other(_ peer: UInt64, at time: UInt64) -> ReportedLeaderChanges {
@@ -354,15 +242,13 @@ struct LeaderTimelineTests {
         )
         for histories in [followers + [own], [own] + followers] {
             let timeline = LeaderTimeline(histories)
-            #expect(timeline.hasService && timeline.tenures.map(\.cause) == ["handover"])
+            #expect(timeline.tenures.map(\.cause) == ["handover"])
             verify(
                 tableText(histories, at: 5_000),
                 is: """
-                    SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY
-                    300       1       1    4.7 s           -            -  the previous leader \
+                    SINCE  TERM  LEADER  LED FOR  GAP BEFORE  WHY
+                    300       1       1    4.7 s           -  the previous leader \
                     could not reach a majority in time, and gave way
-                    1300      1       1                             1.0 s  a lapsed lease ended \
-                    the service
                     """)
         }
     }

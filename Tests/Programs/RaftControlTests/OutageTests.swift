@@ -4,12 +4,15 @@ import RaftWire
 import Testing
 
 @testable import ExampleViews
+@testable import RaftClient
 @testable import RaftControl
 @testable import RaftVerdict
 
 @Suite("raftctl history and the web page show when the service was down")
 struct OutageTests {
     private let configuration: ClusterConfiguration
+    /// It is 08:00 on 15 January 2027.
+    private let clock = HistoryClock(now: instant(20_000), date: .seconds(1_800_000_000))
 
     init() throws {
         let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7001"}"# }
@@ -17,149 +20,141 @@ struct OutageTests {
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    /// Returns the changes of a peer that leads the term with the same number as its id, and starts
-    /// its service after 10 ms.
-    private func leader(
-        _ id: UInt64, from: UInt64, to: UInt64? = nil, starts: Bool = true,
-        _ gaps: [ServiceDowntime] = []
-    ) -> ReportedLeaderChanges {
-        var changes = [
+    /// Returns an outage of 12 s. Each peer leads the term with its own number.
+    private func record(_ cause: Outage.Cause, on old: UInt64, endedBy new: UInt64, hoursAgo: Int)
+        -> OutageRecord
+    {
+        var outage = Outage(
+            .init(cause, on: NodeID(old)),
+            id: LeaderTime(Term(old), sequence: UInt64(99 - hoursAgo)))
+        outage.length = .seconds(12)
+        return OutageRecord(
+            outage, endDate: clock.date - .seconds(3_600 * hoursAgo), term: Term(new),
+            leader: NodeID(new))
+    }
+
+    private func page(_ records: OutageRecord..., clockAhead: Duration = .zero) -> OutagePage {
+        var page = OutagePage(
+            date: clock.date + clockAhead, time: LeaderTime(Term(3), sequence: 99))
+        page.records = records.map { $0.redated(by: clockAhead) }
+        page.clusterID = 7
+        return page
+    }
+
+    /// Returns the timeline of peers that have restarted, and have since followed these leaders.
+    private func timeline(_ pages: OutagePage..., leaders: [UInt64] = [3]) -> LeaderTimeline {
+        let changes = leaders.map {
             ReportedLeaderChanges.Change(
-                term: Term(id), leader: NodeID(id), cause: "handover", at: eventTime(from),
-                serviceStartTime: starts ? eventTime(from + 10) : nil, gaps: gaps)
-        ]
-        if let to {
-            changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: eventTime(to)))
+                term: Term($0), leader: NodeID($0), cause: "handover", at: eventTime($0),
+                beganEarlier: $0 == leaders[0])
         }
-        return ReportedLeaderChanges(peer: NodeID(id), changes: changes)
+        var timeline = LeaderTimeline([.init(peer: NodeID(1), changes: changes, hasService: true)])
+        let replies = zip(UInt64(1)..., pages).map { id, page in
+            (
+                peer: NodeID(id),
+                pages: [
+                    PeerQuery.ReceivedReply(
+                        reply: .outages(page), arrivalTime: clock.now, requestTime: clock.now)
+                ]
+            )
+        }
+        timeline.add(ReportedOutages(replies, clock), MachineNames(configuration), clock)
+        return timeline
     }
 
-    private func movingOnlyAddress(_ histories: ReportedLeaderChanges...) -> LeaderTimeline {
-        LeaderTimeline(
-            histories.map { history in
-                var changes = history.changes
-                for index in changes.indices { changes[index].isAddressOnly = true }
-                return ReportedLeaderChanges(peer: history.peer, changes: changes)
-            })
-    }
-
-    @Test("an outage counts once, although the address moves to a machine whose check fails too")
-    func outageAcrossLeaders() {
-        let first = leader(
-            1, from: 0, to: 9_992, [.init(.failed, from: .seconds(5), isFromFailedCheck: true)])
-        var gap = ServiceDowntime(.failed, from: .zero, isFromFailedCheck: true)
-        let why =
-            "the health check failed on db1; then the health check failed on db2; "
-            + "the gap counts from the first failed check"
-        verify(
-            rows(movingOnlyAddress(first, leader(2, from: 10_000, starts: false, [gap]))),
-            are: "10000 2 db2 10.0 s 8 ms 15.0 s \(why); it is still down")
-        gap.until = .milliseconds(10)
-        verify(
-            rows(movingOnlyAddress(first, leader(2, from: 10_000, [gap]))),
-            are: "10000 2 db2 10.0 s 8 ms 5.0 s \(why)")
-    }
-
-    private func rows(_ timeline: LeaderTimeline) -> [String] {
+    private func table(_ timeline: LeaderTimeline, width: Int? = 80) -> [String] {
         timeline.historyTableLines(
-            TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)
-        ) {
-            "\($0.sinceBoot.milliseconds)"
-        }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
+            TextPainter(isOn: false), MachineNames(configuration), at: clock.now, width: width,
+            clock: clock.timestamp)
     }
 
-    private func json(_ timeline: LeaderTimeline) -> String {
-        timeline.historyJSON(of: configuration, at: instant(20_000)) { _ in "x" }
-    }
-
-    @Test(
-        "if a service failure causes a hand-over, the history names the machine and measures downtime from the failure"
-    )
-    func failure() {
-        func timeline(_ cause: ServiceDowntime.Cause) -> LeaderTimeline {
-            LeaderTimeline([
-                leader(1, from: 0, to: 9_992, [.init(cause, from: .seconds(5))]),
-                leader(2, from: 10_000),
-            ])
-        }
-        #expect(
-            rows(timeline(.failed)) == ["10000 2 db2 10.0 s 8 ms 5.0 s the service failed on db1"])
-        #expect(
-            rows(timeline(.stopped)) == [
-                "10000 2 db2 10.0 s 8 ms 5.0 s the previous leader handed over"
-            ])
-        let fields = #""cause":"handover","rememberedBy":[2],"why":"the service failed on db1""#
-        #expect(json(timeline(.failed)).contains(fields))
-    }
-
-    @Test("if the guard is killed, the history names the guard and does not blame the service")
-    func lostGuard() {
-        let restart = ServiceDowntime(.lostGuard, from: .seconds(2), until: .seconds(3))
-        let sameLeader = LeaderTimeline([leader(1, from: 0, [restart])])
-        #expect(rows(sameLeader) == ["2000 1 db1 1.0 s raftd's guard process was killed"])
-        #expect(json(sameLeader).contains(#""cause":"lostGuard""#))
-
-        let handOver = LeaderTimeline([
-            leader(1, from: 0, to: 9_992, [.init(.lostGuard, from: .seconds(5))]),
-            leader(2, from: 10_000),
-        ])
-        #expect(
-            rows(handOver) == [
-                "10000 2 db2 10.0 s 8 ms 5.0 s raftd's guard process was killed on db1"
-            ])
-    }
-
-    @Test("the history says if a gap counts from the first failed health check")
-    func failedCheck() {
-        let timeline = LeaderTimeline([
-            leader(
-                1, from: 0, to: 9_992, [.init(.failed, from: .seconds(5), isFromFailedCheck: true)]),
-            leader(2, from: 10_000),
-        ])
-        #expect(
-            rows(timeline)[0].hasSuffix(
-                "5.0 s the service failed on db1; the gap counts from the first failed check"))
-        #expect(
-            json(timeline).contains(#""noServiceBeforeMilliseconds":5010,"fromFailedCheck":true"#))
-    }
-
-    @Test("each service outage during one leader's tenure gets its own row in the history")
-    func oneLeader() {
-        let lapse = ServiceDowntime(.lease, from: .seconds(2), until: .seconds(3))
-        let timeline = LeaderTimeline([
-            leader(1, from: 0, [lapse, .init(.failed, from: .seconds(15))])
-        ])
-        #expect(
-            rows(timeline) == [
-                "2000 1 db1 1.0 s a lapsed lease ended the service",
-                "15000 1 db1 5.0 s the service failed; it is still down",
-            ])
-        #expect(timeline.outages.map(\.until) == [eventTime(3_000), nil])
-        let fields = #""gaps":[{"since":"x","milliseconds":1000,"isOver":true,"cause":"lease","#
-        #expect(json(timeline).contains(fields))
+    private var night: LeaderTimeline {
+        var first = record(.drained, on: 1, endedBy: 2, hoursAgo: 9)
+        first.outage.laterFailure = .init(.check, on: NodeID(3))
+        var second = record(.silent, on: 2, endedBy: 3, hoursAgo: 5)
+        second.outage.bound = .atMost
+        return timeline(page(first, second), page(second))
     }
 
     @Test(
-        "an outage is not split in two by an intermediate leader whose service fails immediately",
-        arguments: [false, true])
-    func severalLeaders(starts: Bool) {
-        let timeline = LeaderTimeline([
-            leader(1, from: 0, to: 2_000),
-            leader(
-                2, from: 2_008, to: 15_000, starts: starts,
-                [.init(.failed, from: .milliseconds(20))]),
-            leader(3, from: 15_690),
-        ])
-        #expect(timeline.outages == [Outage(since: eventTime(2_000), until: eventTime(15_700))])
+        "after all peers have restarted, a terminal shows each outage once, dated at its beginning")
+    func terminal() {
+        #expect(
+            table(night).joined(separator: "\n") == """
+                BEGAN           DOWN FOR  BACK ON  WHY
+                2027-01-14 (UTC)
+                22:59:48          12.0 s  db2      db1 was drained; then the health check failed
+                                                   on db3
+                2027-01-15 (UTC)
+                02:59:48  at most 12.0 s  db3      db2 stopped answering
+                """)
     }
 
-    @Test("in a cluster without a service, the periods without a leader count as outages")
-    func noCommand() {
-        let timeline = LeaderTimeline([
-            leader(1, from: 0, to: 2_000, starts: false),
-            leader(2, from: 2_008, to: 5_000, starts: false),
-        ])
-        #expect(timeline.outages.map(\.since) == [eventTime(2_000), eventTime(5_000)])
-        #expect(timeline.outages.map(\.until) == [eventTime(2_008), nil])
+    @Test("a pipe and JSON have a row for each leader, dated at its election")
+    func pipe() {
+        let rows = table(night, width: nil).map { $0.split(separator: " ").joined(separator: " ") }
+        #expect(rows[0] == "SINCE TERM LEADER LED FOR GAP BEFORE SERVICE GAP WHY")
+        #expect(
+            rows[2]
+                == "2027-01-15T03:00:00.000Z 3 db3 5 h 0 min - at most 12.0 s db2 stopped answering"
+        )
+        let json = night.historyJSON(of: configuration, at: clock.now, clock: clock.timestamp)
+        #expect(json.contains(#""noServiceBeforeMilliseconds":12000,"noServiceBeforeIs":"atMost""#))
+        #expect(!json.contains("beganEarlier"))
+    }
+
+    @Test("an outage through several leaders is one row")
+    func severalLeaders() {
+        let timeline = timeline(
+            page(record(.failed, on: 1, endedBy: 3, hoursAgo: 0)), leaders: [1, 2, 3])
+        #expect(
+            table(timeline).dropFirst(2) == [
+                "07:59:48    12.0 s  db3      the service failed on db1"
+            ])
+    }
+
+    @Test(
+        "an outage that lasts is listed, with or without a leader",
+        arguments: [
+            ([3], "it is still down"), ([], "no leader now"),
+        ] as [([UInt64], String)])
+    func current(leaders: [UInt64], ending: String) {
+        var page = page()
+        page.current = record(.failed, on: 3, endedBy: 3, hoursAgo: 0)
+        #expect(
+            table(timeline(page, leaders: leaders)).last
+                == "07:59:48    12.0 s  -        the service failed on db3; \(ending)")
+    }
+
+    @Test("a peer's wrong clock does not change the date")
+    func wrongClock() {
+        let record = record(.failed, on: 2, endedBy: 3, hoursAgo: 1)
+        #expect(timeline(page(record, clockAhead: .seconds(-5_000))) == timeline(page(record)))
+    }
+
+    @Test("a machine of another cluster adds no rows")
+    func otherCluster() {
+        var other = page(record(.failed, on: 2, endedBy: 3, hoursAgo: 1))
+        other.clusterID = 8
+        #expect(timeline(other, page(), page()).outages == [])
+    }
+
+    @Test("a machine is not blamed for the outage of an earlier one with its id")
+    func replacedMachine() {
+        var record = record(.silent, on: 2, endedBy: 3, hoursAgo: 1)
+        record.addresses[NodeID(2)] = "old:7001"
+        #expect(timeline(page(record)).outages.map(\.why) == ["old stopped answering"])
+    }
+
+    @Test("a gap under a leader of an earlier release is a lower bound")
+    func earlierRelease() {
+        let change = ReportedLeaderChanges.Change(
+            term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0),
+            gaps: [.init(.lostGuard, from: .seconds(2), until: .seconds(3))])
+        var timeline = LeaderTimeline([.init(peer: NodeID(1), changes: [change], hasService: true)])
+        timeline.add(ReportedOutages([], clock), MachineNames(configuration), clock)
+        let json = timeline.outagesJSON(at: clock.now, clock: clock.timestamp)
+        #expect(
+            json.contains(#""milliseconds":1000,"is":"atLeast","isOver":true,"cause":"lostGuard""#))
     }
 }

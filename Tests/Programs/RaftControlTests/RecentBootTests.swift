@@ -19,8 +19,7 @@ struct RecentBootTests {
             LeaderChange(number: 1, term: Term(1), leader: NodeID(1), text: "", age: .seconds(90)),
             LeaderChange(number: 2, term: Term(1), leader: nil, text: "", age: .seconds(60)),
             LeaderChange(
-                number: 3, term: Term(2), leader: NodeID(2), text: "", age: .seconds(57),
-                commandAge: .seconds(56)),
+                number: 3, term: Term(2), leader: NodeID(2), text: "", age: .seconds(57)),
         ]
         let page = LeaderChangePage(changes: changes.dropLast(isOver ? 0 : 1), hasMore: false)
         let reply = PeerQuery.ReceivedReply(
@@ -33,7 +32,7 @@ struct RecentBootTests {
         let timeline = failover(reportedAt: now)
         #expect(timeline.tenures.map { now - $0.since } == [.seconds(90), .seconds(57)])
         #expect(timeline.tenures.map(\.gap) == [nil, .seconds(3)])
-        #expect(timeline.outages.map { $0.length(at: now) } == [.seconds(4)])
+        #expect(timeline.outagesJSON(at: now) { _ in "" }.contains(#""milliseconds":3000,"#))
     }
 
     @Test("the live page says since when the service has been running")

@@ -16,7 +16,7 @@ import Testing
     {
         var check = HealthCheckState(HealthCheckPlan(), on: .all)
         check.setCheckingMachine(true)
-        if isPaused { check.setPaused(true) }
+        if isPaused { check.setPaused(true, at: second(0)) }
         for (time, result) in results.enumerated() {
             _ = check.recordMachineResult(result, at: second(time))
         }
@@ -27,7 +27,7 @@ import Testing
     private func run(_ results: HealthCheckResult...) -> HealthCheckState {
         var check = HealthCheckState(HealthCheckPlan(), on: .leader)
         for (time, result) in zip(10..., results) {
-            check.recordRunResult(result, start: second(0), at: second(time))
+            check.recordRunResult(result, at: second(time))
         }
         return check
     }
@@ -43,7 +43,7 @@ import Testing
     @Test("failures during a pause are an outage for clients, but decide nothing")
     func pausedFailures() {
         let check = machine(isPaused: true, .passing, failure(1), failure(2), failure(3))
-        #expect(check.outageStart == second(1))
+        #expect(check.showsOutage && check.failureStart == second(1))
         #expect(!check.barsPeer(hasRun: true) && !check.barsPeer(hasRun: false))
         #expect(check.isMachineReady)
     }
@@ -68,20 +68,19 @@ import Testing
     func restart() {
         var check = run(.passing)
         #expect(check.allowsProof && !check.isUnchecked(hasRun: true))
-        check.requireNewPass()
+        check.requireNewPass(at: second(20))
         #expect(!check.allowsProof && check.isUnchecked(hasRun: true) && !check.hasRunNeverPassed)
     }
 
-    @Test("a run that has never passed has been failing since its start")
+    @Test("a series of failures is dated at the first one")
     func firstFailure() {
-        #expect(run(failure(1)).condition.firstFailure == second(0))
-        #expect(run(.passing, failure(1), failure(2)).condition.firstFailure == second(11))
+        #expect(run(.passing, failure(1), failure(2)).failureStart == second(11))
     }
 
     @Test("after a pause, a failure that does not count bars a spare, but moves no address")
     func failureAfterPause() {
         var check = machine(isPaused: true, .uncounted(.tookTooLong))
-        check.setPaused(false)
+        check.setPaused(false, at: second(20))
         #expect(check.barsPeer(hasRun: false) && !check.barsPeer(hasRun: true))
     }
 }

@@ -6,7 +6,7 @@ import Testing
 @testable import RaftServer
 @testable import RaftService
 
-@Suite("A leader records the periods in which its service was down")
+@Suite("A leader tells an earlier raftctl the periods in which its service was down")
 struct ServiceGapTests {
     private func gaps(_ rig: inout Rig) -> [ServiceDowntime] {
         guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else { return [] }
@@ -68,6 +68,7 @@ struct ServiceGapTests {
         var rig = Rig.running()
         let hiccup: [HealthCheckResult] = [.passing, .failing(inARow: 1, .tookTooLong), .passing]
         for result in hasEverPassed ? hiccup : [] { rig.take(.guardReport(.checked(result))) }
+        if !hasEverPassed { rig.take(.guardReport(.checkFailed(startedAt: rig.now))) }
         rig.leadOn(for: .seconds(5))
         for count: UInt32 in 1...3 {
             rig.take(.guardReport(.checked(.failing(inARow: count, .tookTooLong))))

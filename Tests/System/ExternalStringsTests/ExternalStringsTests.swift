@@ -197,6 +197,14 @@ private let pinnedStrings: [Strings] = [
     Strings(DiskFault.self, ["readOnly", "unwritable", "rewritten", "damaged"]),
     Strings(
         ServiceDowntime.Cause.self, ["failed", "lease", "stopped", "lostGuard", "systemdSilent"]),
+    Strings(Outage.Bound.self, ["atMost", "atLeast", "unknown"]),
+    Strings(
+        Outage.Cause.self,
+        [
+            "idle", "ended", "steppedDown", "requested", "drained", "paused", "stopped", "shutdown",
+            "removed", "priority", "failed", "start", "check", "checkTimeout", "address",
+            "lostGuard", "systemdSilent", "network", "lease", "died", "silent",
+        ]),
     Strings(StateReport.Role.self, ["follower", "candidate", "leader"]),
     Strings(StateReport.StateMachineFault.self, ["blocked", "warming", "snapshotFails"]),
 ]

@@ -98,7 +98,7 @@ def fails_over_when_the_leader_is_cut_off(web):
         if ": silent" in web.read("output"):
             break
         web.move_to_db1()
-    web.prints("raftctl history", "the previous leader stopped answering")
+    web.prints("raftctl history", "db1 stopped answering")
     web.expect("Service.md", HOOK, lambda: web.read("output"))
 
 

@@ -348,7 +348,7 @@ def go_back_to_moving_only_the_address(start):
     former.boot()
     wait(lambda: runs_nginx(former), "nginx starts at boot")
     start.settles()
-    start.prints(former, "raftctl history", "has since restarted")
+    start.prints(former, "raftctl history", f"{former.name} was shut down or rebooted")
     return f"the client's gap is {gap:.0f} ms"
 
 
@@ -378,9 +378,7 @@ def transfer(start):
 def crash(start):
     kill = "systemctl kill --kill-who=main --signal=KILL raftd@web && raftctl wait --ready"
     gaps = [start.moves(lambda leader: leader.type(kill))[1] for _ in range(ROUNDS)]
-    # The followers learn from a later heartbeat that the service has started, and only then know its gap.
-    wait(lambda: " - " not in start.type_line(start.hosts[0], "raftctl history").splitlines()[-1],
-         "history has the gap")
+    wait(lambda: "raftd died on" in start.type_line(start.hosts[0], "raftctl history"), "history has the crash")
     return f"the client's gap is {median(gaps)}"
 
 

@@ -3,7 +3,7 @@ package import Raft
 /// A period in which the cluster's service was down.
 package struct Outage: Hashable, Sendable {
     /// Why the service is not up. The raw values appear in datagrams, files, logs and JSON.
-    package enum Cause: String, Sendable, CaseIterable {
+    package enum Cause: String, Sendable {
         /// The service is not due, as in a new cluster. Such a period is never recorded.
         case idle
         /// The run has ended or its leader has left, and the reason is not known yet.

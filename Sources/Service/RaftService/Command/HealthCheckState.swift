@@ -100,14 +100,12 @@ extension HealthCheckState {
         return true
     }
 
-    /// Records a result for the running service, whose start was ordered at `start`.
-    mutating func recordRunResult(_ result: HealthCheckResult, start: Instant, at now: Instant) {
+    /// Records a result for the running service.
+    mutating func recordRunResult(_ result: HealthCheckResult, at now: Instant) {
         recordKindOfFailure(result)
         if scope == .leader { updateFailureSeries(with: result, at: now) }
         if result == .passing { run.pass = .current }
-        // The guard reports no failures during the grace period, so a service that has never passed
-        // has been failing since its start.
-        run.condition.record(result, at: run.pass == .never ? start : now)
+        run.condition.record(result, at: now)
         assertInvariants()
     }
 

@@ -119,9 +119,9 @@ extension LeaderCommand {
     }
 
     mutating func applyToRun(_ result: HealthCheckResult, at now: Instant) {
-        guard let run, run.stage == .running else { return }
+        guard run?.stage == .running else { return }
         let wasFailing = check.runCondition.isFailing
-        check.recordRunResult(result, start: run.startOrderTime, at: now)
+        check.recordRunResult(result, at: now)
         if check.runCondition.isFailing != wasFailing { enterRunStage(.running, at: now) }
     }
 }

@@ -1,0 +1,177 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("The leader that ends an outage records and logs it")
+struct OutageRecordTests {
+    private static let date = WallClockReading.startOf2026 + .seconds(1_000_000)
+    private let started = GuardReport.started(Term(5), process: 812)
+    private let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(7))))
+
+    /// Returns the leader of term 5, whose service has been up for a second.
+    private func serving(_ plan: GuardPlan = GuardPlan(), on scope: HealthCheckScope = .leader)
+        -> Rig
+    {
+        var command = CommandSettings(name: "app", exitPolicy: .restart, plan: plan)
+        command.checkScope = scope
+        var rig = Rig(command: command)
+        rig.take(.wallClock(since1970: Self.date))
+        rig.lead()
+        rig.report(started, for: 0)
+        rig.report(.checked(.passing), for: 1)
+        return rig
+    }
+
+    @Test("neither the first start nor two failed checks are an outage")
+    func hiccup() {
+        var rig = serving(GuardPlan(check: HealthCheckPlan()))
+        for report in [failure, failure, .checked(.passing)] { rig.report(report, for: 1) }
+        #expect(rig.outages == [])
+    }
+
+    @Test("an outage lasts from the start of the first failed check until a pass")
+    func slowCheck() {
+        var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .nothing), on: .all)
+        rig.report(.checkFailed(startedAt: rig.now - .milliseconds(500)), for: 0)
+        for report in [failure, failure, failure, .checked(.passing)] { rig.report(report, for: 1) }
+        #expect(rig.outages == ["3.5 s: the health check failed on 10.0.0.1"])
+    }
+
+    @Test(
+        "a restart by systemd lasts until the unit is active, or else until its check passes",
+        arguments: [false, true])
+    func restartBySystemd(isSlowToGetReady: Bool) {
+        var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .units))
+        rig.report(.crashed(Term(5), CommandEnd(.signal(9), because: .itself)), for: 0)
+        rig.report(.activating(Term(5)), for: 5)
+        rig.report(started, for: 1)
+        if isSlowToGetReady { rig.report(.checkFailed(startedAt: rig.now), for: 2) }
+        rig.report(.checked(.passing), for: 0)
+        #expect(rig.outages == ["\(isSlowToGetReady ? 8 : 5).0 s: the service failed on 10.0.0.1"])
+    }
+
+    @Test("a unit that the operator stops during a pause is down")
+    func migration() {
+        var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .units))
+        _ = rig.ask(.pause(true))
+        rig.report(.activating(Term(5)), for: 8)
+        rig.report(started, for: 0)
+        #expect(rig.outages == ["8.0 s: the service was down during a pause on 10.0.0.1"])
+    }
+
+    @Test(
+        "an outage includes the cleanup, but the rest after status 0 is none",
+        arguments: [0, 1] as [UInt32])
+    func exit(status: UInt32) {
+        var rig = serving(GuardPlan(hasCleanup: true))
+        rig.report(.cleaning(Term(5)), for: 2)
+        rig.report(.ended(Term(5), CommandEnd(.status(status), because: .itself)), for: 1)
+        rig.report(started, for: 0)
+        #expect(rig.outages == (status == 0 ? [] : ["3.0 s: the service failed on 10.0.0.1"]))
+    }
+
+    @Test("heartbeats carry an outage and its record, and soon afterwards nothing")
+    func heartbeats() {
+        var rig = serving()
+        rig.take(.commandEnded(1, .itself))
+        #expect(rig.updates(for: 1).last?.availability.outage?.reason.cause == .failed)
+        rig.take(.guardReport(started))
+        #expect(rig.updates(for: 3).last?.latestRecord?.outage.length == .seconds(1))
+        #expect(rig.updates(for: 3) == [])
+    }
+
+    @Test("an idle peer saves its history twice a minute")
+    func stamps() {
+        var rig = serving()
+        var saves = 0
+        rig.run(for: .seconds(65)) { rig in
+            if rig.actions.peer.history != nil { saves += 1 }
+            rig.replyAsPeers()
+        }
+        #expect(saves == 2)
+    }
+
+    private func restart(from saved: SavedHistory?, at date: Duration) -> Rig {
+        var settings = Rig.settings()
+        settings.history = saved
+        var rig = Rig(
+            settings, command: CommandSettings(name: "app", exitPolicy: .restart),
+            restoring: DurableState(term: Term(5), vote: nil, votingRights: .unlimited))
+        rig.take(.wallClock(since1970: date))
+        rig.lead()
+        rig.report(.started(Term(6), process: 812), for: 0)
+        return rig
+    }
+
+    @Test(
+        "a power cut of all peers is a bound, or unknown if the clock has gone back",
+        arguments: [
+            (7_230, "at most 2 h 0 min"), (-60, "an unknown time"),
+            (900_000_000, "an unknown time"),
+        ])
+    func powerCut(seconds: Int, length: String) {
+        let old = serving()
+        let rig = restart(
+            from: old.server.peer.historyToSave(at: old.now), at: Self.date + .seconds(seconds))
+        #expect(rig.outages == ["\(length): all peers were down, as after a power cut"])
+    }
+
+    @Test(
+        "a peer keeps its records across a restart, unless they are another cluster's",
+        arguments: [0, 1_000] as [UInt64])
+    func owner(difference: UInt64) throws {
+        var old = serving()
+        old.report(.ended(Term(5), CommandEnd(.status(1), because: .itself)), for: 1)
+        old.report(started, for: 0)
+        let saved = try #require(old.server.peer.historyToSave(at: old.now))
+        let found = SavedHistory(
+            owner: saved.owner + difference, lastUpdate: saved.lastUpdate, records: saved.records)
+        let rig = restart(from: found, at: Self.date + .seconds(60))
+        let record = try #require(saved.records.first)
+        #expect(rig.server.peer.outages.log.records.first == (difference == 0 ? record : nil))
+    }
+
+    @Test("a crash loop does not push out earlier outages, and its time adds up")
+    func crashLoop() {
+        var log = OutageLog()
+        for number in 0...1_000 {
+            var outage = Outage(
+                .init(number == 0 ? .silent : .failed, on: NodeID(1)),
+                id: LeaderTime(Term(5), sequence: UInt64(number)))
+            outage.length = .seconds(2)
+            log.append(
+                log.folding(
+                    OutageRecord(
+                        outage, endDate: Self.date + .seconds(10 * number), term: Term(5),
+                        leader: NodeID(1))))
+        }
+        #expect(log.records.count == 9 && log.records[0].outage.reason.cause == .silent)
+        #expect(log.records.map(\.outage.length).reduce(.zero, +) == .seconds(2_002))
+    }
+}
+
+extension Rig {
+    fileprivate var outages: [String] {
+        messages(of: "outageEnded").map { String($0.dropFirst("the service was down for ".count)) }
+    }
+
+    fileprivate mutating func report(_ report: GuardReport, for seconds: Int) {
+        take(.guardReport(report))
+        leadOn(for: .seconds(seconds))
+    }
+
+    fileprivate mutating func updates(for seconds: Int) -> [AvailabilityUpdate] {
+        var updates: [AvailabilityUpdate] = []
+        run(for: .seconds(seconds)) { rig in
+            updates += rig.actions.datagrams.compactMap {
+                try? Rig.codec.decodeWithUpdate($0.bytes).update
+            }
+            rig.replyAsPeers()
+        }
+        return updates
+    }
+}
