@@ -287,7 +287,7 @@ struct ClusterDetectionTests {
         try found.gives("snapshotFails 2") { $0[1].stateMachineFault = .snapshotFails }
         try found.gives("gateLost 2") { $0[1].command?.unitWarnings = [.lacksGate] }
         try found.gives("mayEscape 2") { $0[1].command?.mayEscape = true }
-        try found.gives("interrupted 2: once") { $0[1].command?.interruptions = 1 }
+        try found.gives("interrupted 2") { $0[1].command?.interruptions = 1 }
         try found.gives("catchingUp 2: 1 entry | catchingUp 3: 340 kB of a snapshot") {
             $0[1].catchUp = .entries(missing: 1)
             $0[2].catchUp = .snapshot(received: 60_000, of: 400_000)

@@ -174,7 +174,7 @@ struct FindingTests {
         let view = try servingView(of: 5) { $0[2].silentMembers = [1, 2, 4, 5].map(NodeID.init) }
         #expect(
             view.texts.map { $0.prefix { $0 != ":" } } == [
-                "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
+                "peer 3 is cut off from peers 1, 2, 4 and 5"
             ])
         #expect(view.sparePeerCount == 1)
         #expect(checkAndReadiness(view) == [false, false])

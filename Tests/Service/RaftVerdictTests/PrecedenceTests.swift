@@ -112,14 +112,15 @@ struct PrecedenceTests {
     func interrupted() throws {
         let view = try servingView {
             $0[0].command?.interruptions = 4
+            $0[2].command?.interruptions = 1
             $0[0].command?.suggestedElectionTimeout = .seconds(3)
         }
         #expect(view.verdict.passesCheck)
         #expect(view.verdict.isReady)
         #expect(
             try withHosts(view) { "db\($0)" }.texts == [
-                "an expired lease has stopped the service on db1 4 times within an hour: in cluster.json, "
-                    + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
+                "an expired lease has stopped the service 4 times on db1 and once on db3 within an hour: "
+                    + #"in cluster.json, set "electionTimeoutMilliseconds": [3000, 4500]"#
             ])
     }
 

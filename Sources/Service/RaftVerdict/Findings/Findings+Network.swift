@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftCommandLine
 internal import RaftWire
 
 // The findings about the network between the machines.
@@ -15,7 +16,9 @@ extension Finding.Code {
         // A peer can have a key from --key-file, which the cluster file does not show.
         let hasKeys = $0.view.hasKeys || $0.view.reports.contains { $0.key != nil }
         return Sentence(
-            "the path between \(first) and \(others) is cut",
+            $0.peers.count > 2
+                ? "\(first) is cut off from \(others)"
+                : "the path between \(first) and \(others) is cut",
             remedy: "check \(firewall)\(hasKeys ? ", and that the peers have the same keys" : "")")
     }
 
@@ -57,15 +60,12 @@ extension Finding.Code {
 
     /// The service was stopped within the last hour because the leader lease expired.
     package static let interrupted = Finding.Code(
-        "interrupted", .warning,
-        detection: .peers(groupedBy: {
-            $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" }
-        })
+        "interrupted", .warning, detection: .peers { $0.command?.interruptions != nil }
     ) {
         let timeout = $0.view.reports.compactMap(\.command?.suggestedElectionTimeout).max()
-        let effect = $0.setup == .address ? "removed the address from" : "stopped the service on"
+        let effect = $0.setup == .address ? "removed the address" : "stopped the service"
         return Sentence(
-            "an expired lease has \(effect) \($0.names) \($0.detail) within an hour",
+            "an expired lease has \(effect) \($0.interruptionCounts) within an hour",
             remedy: $0.electionTimeoutAdvice(timeout)
                 ?? "find out why \($0.isLoopback ? "a peer" : "the network or a machine") was silent"
         )
@@ -103,6 +103,15 @@ extension Finding.Cause {
 }
 
 extension Wording {
+    /// How often each machine's lease has expired, such as `once on db1 and 3 times on db2`.
+    fileprivate var interruptionCounts: String {
+        peers.map { id in
+            let count = view.report(of: id)?.command?.interruptions ?? 1
+            let times = count == 1 ? "once" : "\(count) times"
+            return "\(times) on \(view.machines.namesJoinedByAnd([id]))"
+        }.joinedAsList(with: "and")
+    }
+
     /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
     /// is given.
     fileprivate func electionTimeoutAdvice(_ shortestTimeout: Duration?) -> Remedy? {
