@@ -49,6 +49,22 @@ struct UnitVerdictTests {
             verdict.remedyText(for: finding) == "to see why, run journalctl -u nginx.service there")
     }
 
+    @Test(
+        "a follower's earlier failure has no parentheses within parentheses",
+        arguments: [
+            (1, "failed (signal)", "failed: signal"),
+            (2, "failed (signal)", "failed: signal, 2 failures in all"),
+            (2, nil, "exited 2 times: status 1"),
+        ] as [(UInt64, String?, String)])
+    func parenthesesAreNotNested(exits: UInt64, event: String?, expected: String) throws {
+        var command = CommandReport(
+            state: .backingOff, timeInState: .zero, exits: exits, lastStatus: 1)
+        command.unitFailure = event.map { UnitFailure(unit: "nginx.service", event: $0) }
+        let verdict = try servingView { $0[1].command = command }.verdict
+        let cause = verdict.sentence(for: Finding(.failedBefore, [NodeID(2)])).cause
+        #expect(cause.hasSuffix("since it failed there (\(expected))"))
+    }
+
     @Test("the advice to read a unit's journal quotes a name with a backslash")
     func anEscapedUnitNameIsQuoted() {
         var command = CommandReport(state: .backingOff, timeInState: .zero, exits: 1, lastStatus: 1)

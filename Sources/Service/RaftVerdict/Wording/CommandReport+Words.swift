@@ -15,7 +15,7 @@ extension CommandReport {
         case .failsRepeatedly: repeatedFailureDescription
         case .exited:
             unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit.shellQuoted)" }
-                ?? "\(exitDescription)\(reason.map { ", \($0.printable)" } ?? "")"
+                ?? exitDescription + reasonSuffix
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failsCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
         }
@@ -29,11 +29,18 @@ extension CommandReport {
     }
 
     /// The cause of the last failure without any advice, or `nil` if the peer no longer reports it.
+    ///
+    /// Messages put it in parentheses, so it has none itself, except in the output of a program.
     var lastFailure: String? {
         guard problem != nil else { return nil }
-        if isAddressOnly, isProblemLostGuard { return Wording.guardWasKilled }
-        return isAddressOnly ? reason : unitFailureInWords?.description ?? problemDescription
+        if isAddressOnly { return isProblemLostGuard ? Wording.guardWasKilled : reason }
+        if let unitFailureInWords { return unitFailureInWords.description.withoutParentheses }
+        if isProblemLostGuard { return lostGuardDescription.withoutParentheses }
+        return problem == .exited
+            ? exitDescription.withoutParentheses + reasonSuffix : problemDescription
     }
+
+    private var reasonSuffix: String { reason.map { ", \($0.printable)" } ?? "" }
 
     /// Advice in parentheses to append to a failure, which is empty unless the check has timed out.
     package var checkTimeoutNote: String {
@@ -79,5 +86,15 @@ extension CommandReport {
         guard let lastStatus else { return "exited" }
         return exits > 1
             ? "exited \(exits) times (status \(lastStatus))" : "exited with status \(lastStatus)"
+    }
+}
+
+extension String {
+    /// The phrase with a colon before its details, so `failed (signal)` becomes `failed: signal`.
+    fileprivate var withoutParentheses: String {
+        let parts = split(separator: "(")
+        let details = parts.dropFirst().map { $0.prefix { $0 != ")" } }
+        guard !details.isEmpty else { return self }
+        return "\(parts[0].dropLast()): \(details.joined(separator: ", "))"
     }
 }
