@@ -329,6 +329,11 @@ struct MultiClusterTests {
                 ✗ if db3 fails, the priorities let 3 of 3 services pile up on db1 (s0, s1, s2)
                 """)
         verify(
+            try findings(priorities: "2100", "2100"),
+            are: """
+                ! even without a failure, the priorities let 2 of 2 services pile up on db1 (s0, s1)
+                """)
+        verify(
             try findings(priorities: "110", "110", "011"),
             are: "! without priorities, all services may run on one machine")
     }

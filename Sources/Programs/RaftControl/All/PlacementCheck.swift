@@ -122,6 +122,9 @@ struct PlacementCheck {
         where !machines.contains(where: { $0.machine == placed.machine }) {
             machines.append(placed)
         }
+        // The failure of a witness moves nothing, so any witness stands for the healthy state.
+        let witnesses = machines.map(\.machine).filter(isOnlyWitness)
+        machines.removeAll { witnesses.dropFirst().contains($0.machine) }
         let found = machines.compactMap { failed -> Line? in
             let candidates = machines.map {
                 (
@@ -132,9 +135,12 @@ struct PlacementCheck {
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
                 !names.isEmpty
             else { return nil }
+            let condition =
+                witnesses.contains(failed.machine)
+                ? "even without a failure" : "if \(failed.machineName) fails"
             return (
                 names.count < Self.smallestFailingPileUp ? .doubtful : .bad,
-                "if \(failed.machineName) fails, the priorities let \(names.count) of \(clusters.count) "
+                "\(condition), the priorities let \(names.count) of \(clusters.count) "
                     + "services pile up on \(target) (\(names.joined(separator: ", "))); \(Self.priorityAdvice)"
             )
         }
@@ -148,6 +154,11 @@ struct PlacementCheck {
                 "without priorities, all services may run on one machine; \(Self.priorityAdvice)"
             )
         ]
+    }
+
+    /// Returns whether no cluster lets a machine lead.
+    private func isOnlyWitness(_ machine: String) -> Bool {
+        !clusters.flatMap(\.placedPeers).contains { $0.machine == machine && $0.peer.priority > 0 }
     }
 
     /// Returns the names of the services that may pile up on the machine `target` if the machine
