@@ -27,12 +27,15 @@ extension ClusterClient {
         return (try? PeerAddress("\(found)")) ?? listed
     }
 
+    /// The peers that currently run on this machine.
+    package var localPeers: [NodeID] {
+        ((try? localPeerIndices()) ?? []).map { configuration.peers[$0].id }
+    }
+
     /// Returns whether a peer currently runs on this machine.
     ///
     /// The result can change, because a peer may move to another machine.
-    package func isLocalPeer(_ id: NodeID) -> Bool {
-        (try? localPeerIndices())?.contains { configuration.peers[$0].id == id } ?? false
-    }
+    package func isLocalPeer(_ id: NodeID) -> Bool { localPeers.contains(id) }
 
     /// Records the new addresses of peers that have moved, if `event` is a state report that
     /// mentions any.

@@ -68,6 +68,9 @@ package struct ClusterView: Hashable, Sendable {
     /// cluster file lists for that peer.
     package var hasLostOwnAddress = false
 
+    /// The peers that are known to be on the client's own machine.
+    package var localPeers: [NodeID] = []
+
     /// How long the client waited for the peers to reply.
     ///
     /// It is `nil` if the timeout is not known.

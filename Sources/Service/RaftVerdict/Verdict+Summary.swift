@@ -27,7 +27,7 @@ extension Verdict: CustomStringConvertible {
 
     /// The summary followed by the worst finding, for use where the findings are not printed.
     ///
-    /// The last line of `raftctl check` is an example.
+    /// The last line of `raftctl check` in a pipe is an example.
     package var summaryWithCause: String {
         guard view.agreement.agreedLeader == nil else {
             return Self.joinedBySemicolons(

@@ -59,6 +59,17 @@ struct CheckTests {
         }
     }
 
+    @Test("the last line repeats the worst finding only in a pipe", arguments: [false, true])
+    func lastLine(isTerminal: Bool) throws {
+        try withFakePeers { peers in
+            peers.change { $0.editReport = { $0.isDrained = $0.id == NodeID(3) } }
+            let output = CapturedOutput(isTerminal: isTerminal)
+            _ = try Command.check.run(peers.context("check --timeout 20s", on: output))
+            let mentions = output.text.split(separator: "\n").count { $0.contains("drained") }
+            #expect(mentions == (isTerminal ? 1 : 2), "\(output.text)")
+        }
+    }
+
     @Test("raftctl check passes with a warning if the followers are still testing their path")
     func unfinishedPathTest() throws {
         try withFakePeers { peers in

@@ -32,6 +32,22 @@ struct FirewallAdviceTests {
         #expect(!local.texts.joined().contains("firewall"))
     }
 
+    @Test(
+        "nobody is advised to check the power of the machine on which raftctl runs",
+        arguments: [UnreachableReason.noAnswer, .noRoute])
+    func ownMachine(reason: UnreachableReason) throws {
+        func advice(about ids: UInt64...) throws -> String {
+            var view = try view(hiding: ids, reason)
+            view.localPeers = [NodeID(2)]
+            return view.verdict.remedyText(for: Finding(.unreachable, ids.map { NodeID($0) }))
+        }
+        let local = "check the firewall on db2, and see if raftd is frozen or too busy there"
+        let remote = "check the power, the network and the firewall"
+        #expect(try advice(about: 2) == local)
+        #expect(try advice(about: 3) == "\(remote) there")
+        #expect(try advice(about: 2, 3) == "\(local); on db3, \(remote)")
+    }
+
     @Test("the firewall is not blamed for a peer that replies without a signature")
     func unsigned() throws {
         #expect(try !view(hiding: [2, 3], .unsigned).texts.joined().contains("firewall"))

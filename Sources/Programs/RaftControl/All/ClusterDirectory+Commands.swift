@@ -48,9 +48,10 @@ extension ClusterDirectory {
             throw context.arguments.usageError(
                 "check --json covers only one cluster: use --cluster")
         }
+        let isTerminal = context.console.isTerminal
         let outcomes = try runConcurrently(context) { context in
             let client = try context.makeClient()
-            let checklist = try context.checkCluster(client).checklist
+            let checklist = try context.checkCluster(client, isForTerminal: isTerminal).checklist
             return (checklist, client.configuration.peers.indices.map(client.address))
         }
         var checklist = Checklist()

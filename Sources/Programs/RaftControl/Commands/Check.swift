@@ -15,8 +15,8 @@ extension Command {
             "check", "check the health of the cluster and its service",
             explanation: """
                 Checks the health of the cluster, and exits with 0 if everything is in order. It
-                prints each finding on a line with what to do next, and the last line names the
-                worst finding.
+                prints each finding on a line with what to do next, and then a summary. In a pipe,
+                the summary also names the worst finding.
 
                 It checks that the configuration is valid, that all host names resolve, that all
                 peers answer and agree, and that the store has room. It tests whether the network
@@ -32,7 +32,8 @@ extension Command {
                 """,
             flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in
-        let (verdict, unfinished, checklist) = try context.checkCluster(context.makeClient())
+        let (verdict, unfinished, checklist) = try context.checkCluster(
+            context.makeClient(), isForTerminal: context.console.isTerminal)
         try context.write(
             json: verdict.json(unfinishedTests: unfinished) + "\n",
             lines: checklist.lines.wrapped(to: context.console.width))
@@ -45,8 +46,9 @@ extension CommandContext {
     /// not finish, and the checklist to print.
     ///
     /// The checklist begins with the checks that passed, continues with the findings, and ends with
-    /// a summary.
-    func checkCluster(_ client: ClusterClient) throws
+    /// a summary. Except in a terminal, the summary repeats the worst finding, because a monitoring
+    /// system may show only the last line.
+    func checkCluster(_ client: ClusterClient, isForTerminal: Bool) throws
         -> (verdict: Verdict, unfinished: [UnfinishedTest], checklist: Checklist)
     {
         let file = client.configuration
@@ -57,6 +59,7 @@ extension CommandContext {
         var (view, roundTrips) = try client.pollClusterHealth(
             until: .now + timeout, isGood: \.verdict.isConclusive)
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
+        view.localPeers = client.localPeers
         view = addingDiagnosticDetails(to: view)
         var checklist = Checklist()
         checklist.addLine(
@@ -97,7 +100,9 @@ extension CommandContext {
             UnfinishedTest(.largeDatagrams, peers: silent.map { view.peers[$0].id }),
         ].compactMap(\.self)
         for test in unfinished { checklist.addLine(.doubtful, test.text(view.machines)) }
-        checklist.addLine(verdict.problems.first?.severity.mark ?? .good, verdict.summaryWithCause)
+        checklist.addLine(
+            verdict.problems.first?.severity.mark ?? .good,
+            isForTerminal ? verdict.summary : verdict.summaryWithCause)
         return (verdict, unfinished, checklist)
     }
 

@@ -51,6 +51,7 @@ extension CommandContext {
             ? try client.fetchClusterView(asking: .lease, until: deadline)
             : try client.pollClusterHealth(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.fetchMembershipChangeBlocker(into: &view, until: .now + timeout)
+        view.localPeers = client.localPeers
         return addingDiagnosticDetails(to: view)
     }
 }

@@ -155,7 +155,7 @@ extension ClusterView {
             "\(machines.namesJoinedByAnd(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
         let isLoopback = machines.areLoopback(ids)
-        let checkMachine: Remedy = "check the power, the network and the firewall there"
+        let checkMachine = adviceToCheckMachines(ids)
         let checkProcess: Remedy = "see if raftd is frozen or too busy"
         return switch reason {
         case .refused: Sentence("\(silence) (\(text(of: reason)))", remedy: adviceToStartPeers(ids))
@@ -168,6 +168,19 @@ extension ClusterView {
         case .unknownHost, .unresolved, .unsigned, .otherPeer, .tooManyPages:
             Sentence(silence, remedy: "\(text(of: reason))")
         }
+    }
+
+    /// Returns what to check on silent machines, of which the client's own evidently has power.
+    private func adviceToCheckMachines(_ ids: [NodeID]) -> Remedy {
+        let local = ids.filter(localPeers.contains)
+        let remote = ids.filter { !local.contains($0) }
+        let checkRemote = "check the power, the network and the firewall"
+        guard !local.isEmpty else { return "\(checkRemote) there" }
+        let checkLocal =
+            "check the firewall on \(machines.namesJoinedByAnd(local)), "
+            + "and see if raftd is frozen or too busy there"
+        guard !remote.isEmpty else { return "\(checkLocal)" }
+        return "\(checkLocal); on \(machines.namesJoinedByAnd(remote)), \(checkRemote)"
     }
 
     private func adviceToStartPeers(_ ids: [NodeID]) -> Remedy {
