@@ -585,6 +585,8 @@ start_cluster() {
     rm -f "$run_dir"/*.log "$run_dir"/*.pid "$run_dir"/*.frozen
     ask_raftctl data --config .run/running.json
     data=$checkout/$answer
+    # Otherwise, the time since the last run would appear as an outage.
+    rm -f "$data"/*/history
     record_members
     save_settings
     start_peers "${ids[@]}"

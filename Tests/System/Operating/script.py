@@ -412,6 +412,19 @@ def logs_shows_each_cause_above_its_effect(checkout):
             check(all(line in rest for line in own), f"peer {peer} keeps its order:\n{''.join(lines)}")
 
 
+def a_new_start_forgets_the_outages_of_the_last_run(checkout):
+    checkout.script("5")
+    checkout.script("stop")
+    files = [state.with_name("history") for state in checkout.directory.glob(".run/data/**/state")]
+    check(len(files) == 5, f"each peer has a data directory: {files}")
+    with ExitStack() as stack:
+        # A peer may create a new file at once, so the test holds on to the old ones.
+        opened = [stack.enter_context(file.open("a")) for file in files]
+        checkout.script("5")
+        kept = [file.name for file in opened if os.fstat(file.fileno()).st_nlink]
+    check(not kept, f"the script has kept {kept}")
+
+
 def logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond(checkout):
     events = ((1, "listens"), (2, "asks"), (3, "answers"), (2, "asks"), (1, "stopped"))
     lines = [f"2030-01-01T00:00:00.000Z info peer {peer}: {text}\n" for peer, text in events]
@@ -491,6 +504,7 @@ def main():
                  another_shell_hands_over_to_bash_or_asks_for_it,
                  a_missing_program_is_named_before_anything_happens,
                  the_script_can_be_traced,
+                 a_new_start_forgets_the_outages_of_the_last_run,
                  logs_shows_each_cause_above_its_effect,
                  logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond,
                  the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
