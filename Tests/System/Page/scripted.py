@@ -544,6 +544,50 @@ def gives_the_figures_of_the_peers(page):
         check(page.get(cells) == table, f"{more}: {page.get(cells)}")
 
 
+ROWS = "[...page['remembered-body'].rows].map((row) => [...row.cells].map((cell) => cell.textContent).join(' | '))"
+
+# `at` is a time of a night long ago, and `ended` a leader that was elected a minute into an outage.
+A_NIGHT = """runs(2, 9);
+    window.at = (hour, minute = 0) => new Date(Date.UTC(2020, 0, 2, hour, minute)).toISOString();
+    window.ended = (hour, more) => led(2, hour, 0, 1000, true, {
+        since: at(hour, 1), noServiceSince: at(hour), machine: 'db2', why: 'db1 was drained', ...more });"""
+
+
+def lists_each_outage_once(page):
+    page.open(A_NIGHT + """recall([
+        led(1, 1, 0, 1000, true, { since: at(1), cause: 'start' }),
+        ended(2, { noServiceBeforeMilliseconds: 72000, noServiceBeforeIs: 'atMost' }),
+        led(3, 3, 0, 1000, true, { withinOutage: true, machine: 'db3',
+            gaps: [outage(0, 5000, { since: at(3), is: 'atLeast', why: 'app failed on db3' })] }),
+        ended(4)])""")
+    check(page.get("text('remembered-columns')").split("\t") == ["began", "down for", "back on", "why"], "the columns")
+    check(page.get(ROWS) == ["2020-01-02 04:00:00 UTC | unknown | db2 | db1 was drained",
+                             "2020-01-02 03:00:00 UTC | at least 5 s | db3 | app failed on db3",
+                             "2020-01-02 02:00:00 UTC | at most 1 min 12 s | db2 | db1 was drained",
+                             "2020-01-02 01:00:00 UTC | – | peer 1 | no peer knew a leader"], page.get(ROWS))
+    ongoing = "outage(0, 900, { since: at(5), isOver: false, why: 'db1 was drained' })"
+    for changes in ("ended(4)", "ended(4), ended(5, { stillDown: true })", f"ended(4, {{ gaps: [{ongoing}] }})"):
+        page.do(f"recall([{changes}], 0, [{ongoing}])")
+        check(page.get(ROWS)[:-1] == ["2020-01-02 05:00:00 UTC | until now | still down | db1 was drained"],
+              f"{changes}: {page.get(ROWS)}")
+
+
+def reaches_the_oldest_outage_by_keyboard(page):
+    page.open(A_NIGHT + """window.all = Array.from({ length: 500 }, (_, hour) => ended(hour)); recall(all);
+        window.box = page.remembered.querySelector('.scrolled'); box.focus()""")
+    check(len(page.get(ROWS)) == 500, "every outage has a row")
+    page.browser.press("End")
+    page.browser.wait("box.scrollTop > 0 && box.scrollTop + box.clientHeight >= box.scrollHeight - 1")
+    page.do("recall([...all, ended(500)])")
+    page.holds("box.scrollTop > box.scrollHeight / 2", "a new outage does not take the reader back to the top")
+
+
+def does_not_date_an_election_that_nobody_saw(page):
+    for more in ("", ", ended(2)"):
+        page.open(A_NIGHT + f"recall([led(1, 1, 0, 1000, true, {{ since: at(1), beganEarlier: true }}){more}])")
+        check(page.get(ROWS)[-1].startswith("before 2020-01-02 01:00:00 UTC"), page.get(ROWS))
+
+
 # A report of these peers, of which those in `members` have a vote.
 AMONG = """window.among = (ids, members, leader, term) => send('state', peersLed(leader, term, 5)
     .filter(({ id }) => ids.includes(id)).map((peer) => ({ ...peer, members })));"""
@@ -905,7 +949,8 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          gives_a_woken_leader_no_star, marks_an_outage_before_it_was_opened, is_red_only_if_the_server_says_so,
          names_each_gap_by_its_own_length, draws_an_outage_once_in_a_busy_browser,
          draws_an_outage_once_if_its_red_headline_ends_late, draws_an_outage_once_if_the_servers_clock_is_set,
-         shows_the_latest_figure_of_an_outage,
+         shows_the_latest_figure_of_an_outage, lists_each_outage_once, reaches_the_oldest_outage_by_keyboard,
+         does_not_date_an_election_that_nobody_saw,
          gives_the_figures_of_the_peers, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
          draws_an_address_only_while_its_server_works, calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
          breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,

@@ -383,7 +383,7 @@ class LiveCluster {
   takeHistory({ changes, outages = [], now }) {
     const ahead = now - Date.now();
     if (Math.abs(ahead - clockAhead) > BLUR / 1000) clockAhead = ahead;
-    this.status.takeHistory(changes);
+    this.status.history.takeHistory(changes, outages);
     this.recording?.remember(changes, outages, ahead);
     if (this.recording) this.player.grow(true);
   }

@@ -1,7 +1,7 @@
 "use strict";
 
 /* The head of the live page: where the service runs, in words, in the title of the tab and in its
-   icon; what is wrong, and what to do about it. And the changes of leader that the peers remember. */
+   icon; what is wrong, and what to do about it. And the leaders and outages that the peers remember. */
 
 /** A duration in whole seconds. */
 function wholeSeconds(milliseconds) { return spanWords(Math.max(1, Math.floor(milliseconds / 1000)) * 1e6); }
@@ -19,12 +19,12 @@ function iconOf(colour, sign) {
 }
 
 /** A moment of this browser's clock as it stands in the logs; the local time appears under the pointer. */
-function timeElement(moment) {
+function timeElement(moment, { isAlwaysDated = false } = {}) {
   const date = new Date(moment + clockAhead);
   const [day, time] = date.toISOString().split("T");
   const isToday = day === new Date(Date.now() + clockAhead).toISOString().split("T")[0];
   return element("time", { datetime: date.toISOString(), title: localWords((moment - liveSince) * 1000) },
-    `${isToday ? "" : `${day} `}${time.slice(0, 8)} UTC`);
+    `${isToday && !isAlwaysDated ? "" : `${day} `}${time.slice(0, 8)} UTC`);
 }
 
 /** Fills a list with items that have a tone. Equal items stay: somebody may be copying a command from them. */
@@ -36,15 +36,15 @@ function showItems(list, items, contentOf) {
 
 class LiveStatus {
   constructor() {
+    this.history = new HistoryTable();
     page["live-note"].hidden = false;
     this.show("unknown", ["Connecting …"]);
   }
 
   take(report, recording) {
-    this.recording = recording;
     this.lostSince = undefined;
     this.report = report;
-    if (this.changes) this.showChanges();
+    this.history.takeReport(report, recording);
     this.say();
   }
 
@@ -93,32 +93,105 @@ class LiveStatus {
     setWords(page.news, [`${document.title}.`, more, ...[...page.findings.children].map((one) => one.textContent)].join(" "));
     page.icon.href = iconOf(...TONES[tone]);
   }
+}
 
-  // The changes of leader ----------------------------------------------------------------------------
+const LEADER_COLUMNS = ["since", "leader", "term", "led for", "no leader before", "no service", "why"];
+const OUTAGE_COLUMNS = ["began", "down for", "back on", "why"];
 
-  takeHistory(changes) {
-    this.changes = changes;
-    this.showChanges();
+/** The rows of `raftctl history`, the newest first: the outages of the service or, without one, the leaders. */
+class HistoryTable {
+  constructor() {
+    this.changes = [];
+    this.outages = [];
+    this.leaders = [];
+    this.hasService = false;
   }
 
-  /** A line for each change of leader and each gap under one, the newest first. The server sends them
-      again and again, so equal lines stay: somebody may be reading them. */
-  showChanges() {
-    const rows = this.changes.slice(-12).flatMap((change) => {
-      const { since, leader, term, isOver, ledMilliseconds, cause, why, gaps = [] } = change;
-      const head = (time) => [timeElement(Date.parse(time) - clockAhead), this.recording?.nameOf(leader) ?? `peer ${leader}`, term];
-      // The peers are asked for what they remember more seldom than for what they are.
-      const isLeader = this.report?.some((peer) => peer.id === leader && peer.isLeader && peer.term === term);
-      return [[
-        ...head(since),
-        isOver ? spanWords(ledMilliseconds * 1000) : isLeader ? "leads now" : "leads no longer",
-        gapWords(change.nobodyBeforeMilliseconds, change.nobodyBeforeIs) || "–",
-        gapWords(change.noServiceBeforeMilliseconds, change.noServiceBeforeIs) || "–", why ?? CAUSES[cause]?.what ?? cause ?? "–",
-      ], ...gaps.map((gap) => [...head(gap.since), "", "", gap.isOver ? gapWords(gap.milliseconds) : "until now", gap.why])];
-    });
-    const lines = rows.slice(-12).reverse().map((row) => element("tr", {}, ...row.map((cell) => element("td", {}, cell))));
+  takeReport(report, recording) {
+    this.recording = recording;
+    this.leaders = report.filter((peer) => peer.isLeader).map(({ id, term }) => ({ id, term }));
+    // The columns stay when the peers that have the service stop answering.
+    this.hasService ||= report.some((peer) => peer.command);
+    // A busy store causes many reports a second, and the table may have hundreds of rows.
+    const key = JSON.stringify([this.leaders, this.hasService, recording.machines]);
+    if (key !== this.reportKey) this.show();
+    this.reportKey = key;
+  }
+
+  takeHistory(changes, outages) {
+    this.changes = changes;
+    this.outages = outages;
+    this.hasService ||= changes.some((change) => change.noServiceSince);
+    this.show();
+  }
+
+  /** The server sends the history again and again, so equal rows stay: somebody may be reading them. */
+  show() {
+    const rows = this.hasService ? this.outageRows() : this.changes.flatMap((change) => this.leaderRows(change));
+    const lines = rows.reverse().map((row) => element("tr", {}, ...row.map((cell) => element("td", {}, cell))));
     const body = page["remembered-body"];
-    if (lines.map((line) => line.textContent).join("") !== body.textContent) body.replaceChildren(...lines);
+    if (lines.map((line) => line.textContent).join("") === body.textContent) return;
+    body.replaceChildren(...lines);
+    const columns = this.hasService ? OUTAGE_COLUMNS : LEADER_COLUMNS;
+    page["remembered-columns"].replaceChildren(...columns.map((name) => element("th", { scope: "col" }, name)));
+    page["remembered-count"].textContent = lines.length > 1 ? `(${lines.length}, the newest first)` : "";
     page.remembered.hidden = !lines.length;
   }
+
+  /** A row for a leader, and one for each gap under it. */
+  leaderRows(change) {
+    const { since, beganEarlier, leader, term, isOver, ledMilliseconds, gaps = [] } = change;
+    const machine = this.machineOf(change);
+    // The peers are asked for what they remember more seldom than for what they are.
+    const isLeader = this.leaders.some((peer) => peer.id === leader && peer.term === term);
+    const ledFor = `${beganEarlier ? "at least " : ""}${spanWords(ledMilliseconds * 1000)}`;
+    return [[
+      this.timeCell(since, beganEarlier), machine, term,
+      isOver ? ledFor : isLeader ? "leads now" : "leads no longer",
+      gapWords(change.nobodyBeforeMilliseconds, change.nobodyBeforeIs) || "–",
+      gapWords(change.noServiceBeforeMilliseconds, change.noServiceBeforeIs) || "–", changeCause(change),
+    ], ...gaps.map((gap) => [this.timeCell(gap.since), machine, term, "", "", outageLength(gap), gap.why])];
+  }
+
+  outageRows() {
+    const rows = this.changes.flatMap((change) => [
+      ...(change.withinOutage ? [] : [this.electionRow(change)]),
+      ...(change.gaps ?? []).map((gap) => this.outageRow(gap, this.machineOf(change))),
+    ]);
+    // While nobody leads, no change of leader has the ongoing outage.
+    const ongoing = this.outages.find((outage) => !outage.isOver);
+    const isListed = this.changes.some(({ stillDown, withinOutage, gaps = [] }) => (
+      (stillDown && !withinOutage) || gaps.some((gap) => !gap.isOver)));
+    return ongoing && !isListed ? [...rows, this.outageRow(ongoing)] : rows;
+  }
+
+  /** The row of the outage before a leader or, if there was none, of its election. */
+  electionRow(change) {
+    const { noServiceSince: since, noServiceBeforeMilliseconds: milliseconds, noServiceBeforeIs: is } = change;
+    const machine = this.machineOf(change);
+    const why = changeCause(change);
+    if (since) return this.outageRow({ since, milliseconds, is, isOver: !change.stillDown, why }, machine);
+    return [this.timeCell(change.since, change.beganEarlier), gapWords(milliseconds, is) || "–", machine, why];
+  }
+
+  outageRow(outage, machine) {
+    return [
+      this.timeCell(outage.since), element("b", {}, outageLength(outage)),
+      outage.isOver ? machine : element("b", { class: "still-down" }, "still down"), outage.why ?? "–",
+    ];
+  }
+
+  /** If no peer saw an election, its timestamp only says when a restarted peer first heard that leader. */
+  timeCell(timestamp, beganEarlier = false) {
+    const time = timeElement(Date.parse(timestamp) - clockAhead, { isAlwaysDated: this.hasService });
+    return beganEarlier ? element("span", {}, "before ", time) : time;
+  }
+
+  machineOf({ machine, leader }) { return machine ?? this.recording?.nameOf(leader) ?? `peer ${leader}`; }
+}
+
+function changeCause({ why, cause }) { return why ?? CAUSES[cause]?.what ?? cause ?? "–"; }
+
+function outageLength({ isOver, milliseconds, is }) {
+  return isOver ? gapWords(milliseconds, is) || "unknown" : "until now";
 }
