@@ -51,6 +51,8 @@ struct ListedOutage: Equatable {
         if outage.isFromFailedCheck { json.write(true, "fromFailedCheck") }
         json.write(outage.reason.cause.rawValue, "reason")
         json.write(outage.reason.peer?.number, "reasonPeer")
+        if outage.wereAllPeersDown { json.write(true, "allDown") }
+        if outage.lackedMajority { json.write(true, "noMajority") }
         if times > 1 { json.write(times, "times") }
     }
 }

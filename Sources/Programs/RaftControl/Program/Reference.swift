@@ -181,6 +181,7 @@ extension Raftctl {
               (failed, lease, stopped, lostGuard or systemdSilent). Both kinds of outage have
               reason (a code, as in the manual's Troubleshooting) and reasonPeer. fromFailedCheck
               means that one counts from a failed health check, and times that it is a sum.
+              allDown means that all peers were down, and noMajority that most were out of reach.
             raftctl get, put, delete, export
               key and revision. Commands that read also print value, or value64 (Base64) if the
               value is not valid UTF-8.
@@ -206,7 +207,7 @@ extension Raftctl {
               Sent before each change of state, and once per heartbeat interval. For each peer, it
               has the milliseconds for which the peer has not confirmed the last state, or null.
             verdict
-              Sent before each state, and when it changes. text is the last line of raftctl check,
+              Sent before each state, and when it changes. text is the last line of a piped check,
               and tone is good, warning or bad. It also has holdsLease, and leader and term, which
               may be null.
             state

@@ -56,6 +56,9 @@ final class ClusterWebsite {
     /// client is watching.
     private var needsHistoryRefresh = false
 
+    /// The peers on this machine, whose power nobody needs to check.
+    private lazy var localPeers = client.localPeers
+
     /// Creates a site that waits up to `timeout` for the peers to answer a query.
     ///
     /// `name` identifies the cluster in URL paths. It is `nil` if the server has only this cluster.
@@ -305,6 +308,7 @@ final class ClusterWebsite {
         guard let round = scheduler.queriesByKind[.state] else { return nil }
         guard round.isRepeated else {
             var view = round.query.makeClusterView(of: client.configuration, at: now)
+            view.localPeers = localPeers
             let isKnown =
                 view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
@@ -316,8 +320,9 @@ final class ClusterWebsite {
             _ = handler.answerStateRequests(view: view, at: now)
             return view
         }
-        let view = round.query.makeClusterView(
+        var view = round.query.makeClusterView(
             of: client.configuration, at: now, notOlderThan: scheduler.timeout)
+        view.localPeers = localPeers
         guard view.isComplete || now >= round.deadline else { return nil }
         scheduler.markResultDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
