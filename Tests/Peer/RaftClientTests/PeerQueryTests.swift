@@ -88,10 +88,13 @@ struct PeerQueryTests {
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))
         var pages = 0
-        while let request = query.takeDueRequests(at: instant(0)).first, pages < 5_000 {
+        while let now = query.deadline, let request = query.takeDueRequests(at: now).first,
+            pages < 5_000
+        {
             pages += 1
             let page = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
-            query.handle(.reply(page, from: 0, sequence: request.sequence), at: instant(0))
+            query.handle(.reply(page, from: 0, sequence: request.sequence), at: now)
+            #expect(pages < 64 || now >= instant(UInt64(2 * (pages - 64))), "within the rate limit")
         }
         #expect(pages == 4_096)
         #expect(query.isFinished)

@@ -89,7 +89,7 @@ extension WorkEnd {
             """
             report: backingOff for 0 ms, exits 1, with the error broken
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: nothing
+            history: failed at 1303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             reaction: hands over, no failback
             """),
@@ -99,7 +99,7 @@ extension WorkEnd {
             """
             report: running for 755 ms, exits 2, streak 2
             health: failed runs 2, failed on [1, 1], ranks as a failed run
-            history: nothing
+            history: failed at 1303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 200 ms
             reaction: no failback
@@ -110,7 +110,7 @@ extension WorkEnd {
             """
             report: running for 5755 ms, exits 2
             health: failed runs 2, failed on [], proven
-            history: nothing
+            history: failed at 1303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 200 ms
             reaction: no failback
@@ -121,7 +121,7 @@ extension WorkEnd {
             """
             report: backingOff for 0 ms, exits 2, with the error broken
             health: failed runs 2, failed on [1], ranks as a failed run
-            history: nothing
+            history: failed at 1303 ms, failed at 62303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             reaction: no failback
@@ -132,7 +132,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: nothing
+            history: stopped at 6303 ms
             reaction: hands over
             """),
         WorkEnd(
@@ -141,7 +141,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: nothing
+            history: stopped at 1303 ms
             reaction: hands over
             """),
         WorkEnd(
@@ -150,7 +150,7 @@ extension WorkEnd {
             """
             report: stopping for 10000 ms, exits 0
             health: failed runs 0, failed on [], blocker stuck
-            history: nothing
+            history: stopped at 1303 ms
             error: the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as if this peer had crashed
             reaction: hands over
             """),
@@ -160,7 +160,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: nothing
+            history: lease at 1519 ms
             reaction: gives way
             """),
         WorkEnd(
@@ -169,7 +169,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: nothing
+            history: lease at 1519 ms
             reaction: gives way
             """),
     ]

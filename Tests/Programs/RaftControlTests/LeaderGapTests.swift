@@ -133,11 +133,8 @@ struct LeaderGapTests {
             history(of: 4, end: 892, "silent", next: 1_037),
         ])
         #expect(timeline.tenures[1].gap == .milliseconds(150))
-        #expect(
-            timeline.outages == [
-                Outage(since: eventTime(887), until: eventTime(1_037), bound: .atMost)
-            ]
-        )
+        let json = timeline.outagesJSON(at: instant(9_000)) { "\($0.sinceBoot.milliseconds)" }
+        #expect(json.contains(#""since":"887","milliseconds":150,"is":"atMost","isOver":true"#))
     }
 
     @Test(

@@ -35,6 +35,15 @@ struct CheckTests {
         #expect(check(&rig, at: 200, .status(0)) == [])
     }
 
+    @Test("raftd learns when a failed check began, even during the grace period")
+    func startOfFailure() {
+        var rig = started()
+        rig.advance(to: 150)
+        let report = GuardReport.checkFailed(startedAt: instant(100))
+        #expect(rig.time(of: .report(report)) == 150)
+        #expect(GuardReport(line: report.line[...]) == report)
+    }
+
     @Test(
         "failed checks are ignored during the grace period, and afterwards two in a row stop the service"
     )

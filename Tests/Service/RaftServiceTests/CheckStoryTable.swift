@@ -113,12 +113,12 @@ extension CheckStory {
             transfer
               report: stopping since 3 s, failing
               metrics: stopping, passing 0
+              history: stopped from 2 s
             peer 2 leads
               fitness: warming, check failed in term 5
               report: idle since 4 s, failing, exited with status 7
               health: unproven, blocker check
               metrics: idle, passing 0
-              history: stopped from 4 s
             failure that does not count
             pass
               fitness: ready
@@ -163,7 +163,7 @@ extension CheckStory {
               report: running since 3 s, passing
               health: proven, failed runs 1
               metrics: running, passing 1
-              history: lostGuard from 1 s to 3 s
+              history: lostGuard from 1 s to 2 s
             failure 1
               fitness: warming
               report: failing-check since 4 s, failing, exited with status 7
@@ -173,7 +173,7 @@ extension CheckStory {
               report: starting since 6 s, failing
               health: unproven, failed runs 2
               metrics: starting, passing 0
-              history: lostGuard from 1 s to 3 s, lostGuard from 4 s
+              history: lostGuard from 1 s to 2 s, lostGuard from 4 s
             start
               report: failing-check since 6 s, failing, exited with status 7
               metrics: failing-check, passing 0
@@ -197,7 +197,7 @@ extension CheckStory {
               report: idle since 3 s, failing
               health: unproven, failed runs 1
               metrics: idle, passing 0
-              history: lostGuard from 3 s
+              history: lostGuard from 2 s
             start
               report: failing-check since 3 s, failing, exited with status 7
               metrics: running, passing 0
@@ -271,20 +271,20 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 6 s, failing, timed out, took too long
+              history: failed from 6 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 9 s, pending, unchecked, failed check, timed out
               health: unproven, failed runs 1
               metrics: starting
-              history: failed from 6 s
             start
               report: running since 10 s, pending, unchecked, failed check, timed out
               metrics: running
-              history: failed from 6 s to 10 s
             pass
               fitness: cold
               report: running since 10 s, passing, failed check, timed out
               health: proven, failed runs 1
+              history: failed from 6 s to 10 s
             """),
         CheckStory(
             .unit, "a migration",
@@ -305,9 +305,11 @@ extension CheckStory {
               report: idle since 4 s, unchecked
               health: unproven
               metrics: idle
+              history: stopped from 4 s
             start
               report: running since 5 s, unchecked
               metrics: running
+              history: stopped from 4 s to 5 s
             resume
             pass
               report: running since 5 s
@@ -341,20 +343,20 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 5 s, unchecked, timed out, took too long
+              history: failed from 5 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 8 s, unchecked, failed check, timed out
               health: unproven, failed runs 1
               metrics: starting
-              history: failed from 5 s
             start
               report: running since 9 s, unchecked, failed check, timed out
               metrics: running
-              history: failed from 5 s to 9 s
             pass
               fitness: cold
               report: running since 9 s, failed check, timed out
               health: proven, failed runs 1
+              history: failed from 5 s to 9 s
             """),
         CheckStory(
             .command, "a pause, and then an outage",
@@ -384,20 +386,20 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 7 s, timed out, took too long
+              history: failed from 7 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 10 s, unchecked, failed check, timed out
               health: unproven, failed runs 1
               metrics: starting
-              history: failed from 7 s
             start
               report: running since 11 s, unchecked, failed check, timed out
               metrics: running
-              history: failed from 7 s to 11 s
             pass
               fitness: cold
               report: running since 11 s, failed check, timed out
               health: proven, failed runs 1
+              history: failed from 7 s to 11 s
             """),
         CheckStory(
             .command, "the guard is lost",
@@ -423,11 +425,11 @@ extension CheckStory {
             start
               report: running since 4 s, unchecked
               metrics: running
-              history: lostGuard from 2 s to 4 s
             pass
               fitness: cold
               report: running since 4 s
               health: proven, failed runs 1
+              history: lostGuard from 2 s to 4 s
             """),
     ]
 }

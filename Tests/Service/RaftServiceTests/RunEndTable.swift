@@ -89,7 +89,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 0, failed check, timed out
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 603 ms
+            history: failed at 1603 ms
             metrics: exits 1, interruptions 0, status 0
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -102,7 +102,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 2, status 0, failed check
             health: failed runs 2, failed on [1, 1], ranks as a failed run
-            history: failed at 1603 ms, failed at 61903 ms
+            history: failed at 1603 ms
             metrics: exits 2, interruptions 0, status 0
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 100 ms
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 200 ms
@@ -305,7 +305,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 3
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status 3
             info: app exited with status 3
             --on-exit restart: hands over
@@ -331,7 +331,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0, failed check
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent: its check failed)
             --on-exit restart: hands over
@@ -344,7 +344,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status -1
             info: app has no address
             --on-exit restart: hands over
@@ -370,7 +370,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 1, failed on [1], ranks as a failed start
-            history: failed at 303 ms
+            history: stopped at 303 ms
             metrics: exits 0, interruptions 0, status -1
             error: cannot start app: no such file; retrying, at most every 10 s
             --on-exit restart: hands over, no failback for 10000 ms
@@ -383,7 +383,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0
             health: failed runs 0, failed on []
-            history: stopped at 1877 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent)
             --on-exit restart: hands over
@@ -429,7 +429,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 143, interruptions 2
             health: failed runs 0, failed on []
-            history: lease at 1603 ms, lease at 2903 ms
+            history: lease at 1603 ms, stopped at 2903 ms
             metrics: exits 0, interruptions 2, status 143
             info: app was ended by signal 15 (SIGTERM sent: lease not renewed)
             info: app was ended by signal 15 (SIGTERM sent: lease not renewed)
@@ -457,7 +457,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 3
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1877 ms
+            history: lease at 1818 ms
             metrics: exits 1, interruptions 0, status 3
             warning: app exited with status 3; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -470,7 +470,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1877 ms
+            history: lease at 1818 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -483,7 +483,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1877 ms
+            history: lease at 1818 ms
             metrics: exits 0, interruptions 1, status 0
             info: app exited with status 0 (SIGTERM sent)
             --on-exit restart: hands over
@@ -496,7 +496,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1877 ms
+            history: lease at 1818 ms
             metrics: exits 0, interruptions 1, status 137
             info: app was ended by signal 9
             --on-exit restart: hands over
@@ -542,7 +542,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137, lost guard
             health: failed runs 0, failed on []
-            history: lostGuard at 1603 ms
+            history: stopped at 1603 ms
             metrics: exits 0, interruptions 0, status 137
             info: app ended because raftd's guard process was killed
             --on-exit restart: hands over
@@ -555,7 +555,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137, interruptions 1, lost guard, it ended because raftd's guard process was killed
             health: failed runs 0, failed on []
-            history: lostGuard at 1877 ms
+            history: lease at 1818 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms

@@ -65,7 +65,10 @@ struct ServiceGapTests {
         "an outage counts from the first of the failed checks that ended the run, and not from an earlier hiccup",
         arguments: [true, false])
     func failedChecks(hasEverPassed: Bool) throws {
-        var rig = Rig.running()
+        let plan = GuardPlan(check: HealthCheckPlan())
+        var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
         let hiccup: [HealthCheckResult] = [.passing, .failing(inARow: 1, .tookTooLong), .passing]
         for result in hasEverPassed ? hiccup : [] { rig.take(.guardReport(.checked(result))) }
         if !hasEverPassed { rig.take(.guardReport(.checkFailed(startedAt: rig.now))) }
@@ -75,6 +78,7 @@ struct ServiceGapTests {
             rig.leadOn(for: .seconds(2))
         }
         restart(&rig, because: .check)
+        rig.take(.guardReport(.checked(.passing)))
         let gap = try #require(gaps(&rig).first)
         #expect(gap.isFromFailedCheck)
         #expect(gap.until.map { $0 - gap.from } == .milliseconds(hasEverPassed ? 6_500 : 11_500))

@@ -29,17 +29,19 @@ extension LeaderCommand {
 
     /// Tells the peer how the current run has ended.
     func reportEnd<Machine>(
-        as outcome: RunOutcome, _ exit: ProcessEnd? = nil, to peer: inout RaftServer<Machine>,
+        as outcome: RunOutcome, _ end: CommandEnd? = nil, to peer: inout RaftServer<Machine>,
         at now: Instant
     ) {
         guard let run, !run.isStandby else { return }
         let isUncheckedCommand = settings.plan.service == .command && settings.plan.check == nil
-        if outcome == .crashed, isUncheckedCommand, exit?.shellExitStatus == 0 {
+        if outcome == .crashed, isUncheckedCommand, let end, end.exit == .status(0),
+            !end.isInBackground
+        {
             return peer.report(.run(.resting, in: run.term, at: now))
         }
         // The wait for a silent systemd began when the units were found empty.
-        let end = outcome == .lostSystemd ? phaseStartTime : now
-        reportDown(outcome.consequences.outage, since: end, to: &peer, at: now)
+        let start = outcome == .lostSystemd ? phaseStartTime : now
+        reportDown(outcome.consequences.outage, since: start, to: &peer, at: now)
     }
 
     private func reportDown<Machine>(

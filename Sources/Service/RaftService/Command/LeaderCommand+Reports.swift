@@ -35,7 +35,7 @@ extension LeaderCommand {
         case .cleaning(run?.term), .deactivating: run?.markCleaningUp()
         case .ended(run?.term, let end):
             guard let outcome = classify(end, at: step.now) else { break }
-            reportEnd(as: outcome, end.exit, to: &peer, at: step.now)
+            reportEnd(as: outcome, end, to: &peer, at: step.now)
             return finishRun(end, as: outcome, &step)
         case .lingers(run?.term, let reason): markStuck(because: reason, &step)
         case .suspended(let process): updateSuspendedProcess(process, &step)

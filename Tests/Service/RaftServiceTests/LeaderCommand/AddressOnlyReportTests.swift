@@ -82,9 +82,9 @@ struct AddressOnlyReportTests {
             }
             return Rig.list([change?.commandAge.map { _ in "served" }] + (lengths ?? []))
         }
-        let tell = CommandEvent.call { $0.reportCheckToHistory(of: &$1, at: $2.now) }
-        let fail = CommandEvent.all(.wait(1_000), .fail(0), tell)
-        let pass = CommandEvent.all(.wait(1_000), .pass, tell)
+        let tell = CommandEvent.call { $0.reportAvailability(to: &$1, .running, at: $2.now) }
+        let fail = CommandEvent.all(.longLease(2_000), .wait(1_000), .fail(0), tell)
+        let pass = CommandEvent.all(.longLease(2_000), .wait(1_000), .pass, tell)
         gaps.expect(plain, [serve, tell, fail, fail, pass], "served")
         gaps.expect(plain, [serve, tell, fail, fail, fail], "served, open")
         gaps.expect(plain, [serve, tell, fail, .pause, fail, fail, fail, pass], "served, 4000 ms")

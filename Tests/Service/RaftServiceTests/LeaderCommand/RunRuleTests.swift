@@ -153,7 +153,9 @@ struct RunRuleTests {
         }
         outages.expect(.command, [.start], "nothing")
         outages.expect(.command, [.manage, .cannotStart], "failed")
-        outages.expect(.command, [.start, .crash, .renew, .start, .guardDies], "failed, lostGuard")
+        let tell = CommandEvent.call { $0.reportAvailability(to: &$1, .running, at: $2.now) }
+        outages.expect(
+            .command, [.start, .crash, .renew, .start, tell, .guardDies], "failed, lostGuard")
     }
 
     @Test("a report counts at most the last 1,000 interruptions, and the metric counts them all")
