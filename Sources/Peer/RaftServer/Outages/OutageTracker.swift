@@ -54,8 +54,15 @@ struct OutageTracker: Hashable, Sendable {
             // The factor allows for clocks that run at different rates.
             merged.age = max(other.age, own.age - (other.time - own.time) * 2)
         }
+        if other.time == own.time, own.isFromLastWill { merged.outage = own.outage }
         merged.wereAllPeersDown = own.wereAllPeersDown && other.wereAllPeersDown
         replace(with: merged, at: now)
+    }
+
+    /// Remembers a leader's last will, because only the first election after it has that cause.
+    mutating func markDead(_ leader: NodeID, in term: Term) {
+        guard isUp, latest.leader == leader, time.term == term else { return }
+        latest.outage = Outage(.init(.died, on: leader), id: time, bound: .atMost)
     }
 
     /// Continues from the file `history`, unless this peer has heard something newer.
@@ -103,7 +110,7 @@ struct OutageTracker: Hashable, Sendable {
             outage.wereAllPeersDown = true
         } else if outage.reason == .init(.silent, on: last.leader) {
             outage.reason = loss
-        } else if election != .deposed, !last.hasAnnouncedDeparture {
+        } else if election != .deposed, !last.hasAnnouncedDeparture, !last.isFromLastWill {
             // The lost leader may have started the service before it could say so.
             outage.markLength(as: .atMost)
             outage.laterFailure = outage.laterFailure ?? loss
@@ -168,6 +175,8 @@ extension Availability {
         guard let reason = outage?.reason, reason.peer == leader else { return false }
         return [.stopped, .shutdown, .lease, .network, .steppedDown].contains(reason.cause)
     }
+
+    fileprivate var isFromLastWill: Bool { outage?.reason.cause == .died && outage?.id == time }
 
     fileprivate var outageIfLeaderIsLost: Outage {
         outage ?? Outage(.init(.silent, on: leader), id: time, bound: .atMost)

@@ -60,6 +60,9 @@ extension RaftServer {
         at now: Instant
     ) {
         guard tracksOutages else { return }
+        if case .timeoutNow(let request) = message, request.isLeaderDead {
+            return outages.tracker.markDead(peer, in: request.term)
+        }
         if let update {
             outages.exchange.repeatUntil = now + AvailabilityExchange.repeatDuration
             if update.availability.leader == peer,
