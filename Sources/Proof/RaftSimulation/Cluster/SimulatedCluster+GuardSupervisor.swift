@@ -136,6 +136,7 @@ extension SimulatedCluster {
     /// The daemon tells its guard process to quit, and waits for that with a timeout.
     mutating func beginDaemonExit(_ index: Int) {
         peers[index].process = .exiting
+        saveHistory(peers[index].server.peer.historyToSave(at: localTime(of: index)), at: index)
         guard settings.hasGuards else { return restartPeer(index) }
         stepGuardSupervisor(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
     }

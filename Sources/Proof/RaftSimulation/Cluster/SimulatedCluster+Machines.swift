@@ -3,6 +3,7 @@ internal import RaftAuthentication
 internal import RaftServer
 internal import RaftService
 internal import RaftStore
+internal import RaftWire
 
 // Machines can be added and removed during a run. Each has its own peer id, address, cluster file
 // and disk.
@@ -110,6 +111,7 @@ extension SimulatedCluster {
         server.isPaused = disk.isPaused
         server.memory = disk.memory
         server.addressBook = disk.addressBook
+        server.history = SavedHistory(disk.history)
         for member in server.record?.members ?? [] {
             server.recordedEndpoints[member.id] = SimulatedAddresses.endpoint(
                 parsing: member.address)

@@ -133,6 +133,7 @@ extension SimulatedCluster {
     /// Gives a host that has lost power a clock with a new reading and a new drift.
     private mutating func resetClockAfterPowerLoss(_ index: Int) {
         guard settings.hasSkewedClocks, isHostDown(index) else { return }
+        peers[index].timeBeforeBoot += peers[index].clock.timeSinceBoot(at: now)
         peers[index].clock = SimulatedClock(
             reading: clockReadingAfterBoot(of: peers[index].clock), at: now,
             partsPerMillion: randomDrift())
@@ -192,12 +193,8 @@ extension SimulatedCluster {
         peers[index].knowsProgramIsMissing = false
         if peers[index].defect == .lacksProgram { scheduleInspection(of: index, within: 5_000) }
         let problem = runStartupCleanup(of: index)
+        peers[index].loop.add(.wallClock(since1970: wallClockDate(of: index)))
         peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
-        if peers[index].disk.id != nil {
-            let seconds = UInt64(now.microseconds / 1_000_000)
-            peers[index].loop.add(
-                .wallClock(since1970: WallClockReading.startOf2026 + .seconds(seconds)))
-        }
         if let problem {
             peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])
         }

@@ -200,6 +200,7 @@ extension SimulatedCluster {
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
         if let book = actions.peer.addressBook { peers[index].disk.addressBook = book }
+        saveHistory(actions.peer.history, at: index)
         if let record = actions.peer.record {
             saveMembershipRecord(record, backingUpLog: actions.peer.backsUpLog, at: index)
         }

@@ -23,6 +23,7 @@ extension SimulatedOperator {
         if reason != .pause { cluster.sendQuery(.pause(false), to: host) }
         cluster.runForAFewSeconds()
 
+        let earlier = fetchOutages(from: host)
         let length = Duration.seconds(generator.pick([6, 15, 60]))
         assignRandomDefect(to: host, works: false)
         cluster.run(for: Self.checkDelay)
@@ -32,7 +33,7 @@ extension SimulatedOperator {
         cluster.setDefect(nil, at: host)
         cluster.run(for: Self.checkDelay)
         verifyVerdict(on: host, isServing: true)
-        verifyLastGap(on: host, hasLasted: length)
+        verifyLastGap(on: host, hasLasted: length, after: earlier)
         cluster.sendQuery(.pause(false), to: host)
     }
 
@@ -47,16 +48,13 @@ extension SimulatedOperator {
             "clients are \(isServing ? "served" : "not served"), but the verdict is: \(verdict)")
     }
 
-    private mutating func verifyLastGap(on host: Int, hasLasted length: Duration) {
-        var changes: [LeaderChange] = []
-        while case .leaderChanges(let page)? = request(
-            .leaderChanges(after: changes.last?.number ?? 0), from: host, isLossy: false),
-            !page.changes.isEmpty
-        {
-            changes += page.changes
-        }
-        let gap = changes.last?.downtimes.last
-        let shown = gap.flatMap { gap in gap.until.map { $0 - gap.from } } ?? .zero
+    private mutating func verifyLastGap(
+        on host: Int, hasLasted length: Duration, after earlier: [OutageRecord]
+    ) {
+        let last = fetchOutages(from: host).last?.outage
+        // A repeated failure is added to an earlier record.
+        let folded = earlier.last { $0.outage.id == last?.id }?.outage
+        let shown = (last?.knownLength ?? .zero) - (folded?.length ?? .zero)
         guard hasNoViolations, max(shown, length) - min(shown, length) > Self.checkDelay else {
             return
         }

@@ -16,6 +16,9 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The addresses at which the members have last answered.
     var addressBook = AddressBook()
 
+    /// The contents of the file `history`.
+    var history: [UInt8] = []
+
     /// Whether an operator has drained the peer, which is saved together with `state`.
     var isDrained = false
 

@@ -23,6 +23,9 @@ struct SimulatedPeer: Sendable {
 
     var clock: SimulatedClock
 
+    /// How far the wall clock had advanced when `clock` started, because it runs on without power.
+    var timeBeforeBoot = Duration.zero
+
     var disk: SimulatedDisk
 
     /// The `cluster.json` that is currently on the machine.

@@ -99,6 +99,19 @@ extension Settings {
         return settings
     }
 
+    /// Returns the settings for a night of incidents, with an address, a unit or a command.
+    static func withIncidents(peers: Int, seed: UInt64) -> Settings {
+        var settings = typicalInstallation(peers: peers, seed: seed)
+        var generator = SeededGenerator(seed: seed ^ 0x4E49_4748_5400_0000)
+        if generator.oneIn(3) { settings.timing = Timing() }
+        settings.storeClients = 0
+        settings.proposalsPerSecond = generator.pick([0, 0, 2, 20])
+        settings.randomizeSupervision(of: generator.pick([.nothing, .units, .command]), &generator)
+        // With `RestartSec=0`, systemd forgets a crash before anybody can ask.
+        settings.unitRestart.delay = max(settings.unitRestart.delay, .milliseconds(100))
+        return settings
+    }
+
     /// Chooses the health check, `--on-exit`, `--standby` and the unit's restart settings.
     private mutating func randomizeSupervision(
         of service: GuardPlan.ServiceKind, _ generator: inout SeededGenerator

@@ -43,6 +43,16 @@ package struct Simulation: Hashable, Sendable {
     /// Whether the run combines faults, and compares the result with a cluster that never gives way.
     private var combinesFaults = false
 
+    /// Whether the run compares the records of outages with what a client has seen.
+    private var checksOutages = false
+
+    /// Creates a run with a few ordinary incidents, each of which must leave a true record.
+    package init(outagesAmong peers: Int, seed: UInt64) {
+        settings = .withIncidents(peers: peers, seed: seed)
+        faultyMilliseconds = 0
+        checksOutages = true
+    }
+
     /// Creates a run in which a fault of the network meets broken services, disks and machines.
     package init(combinedFaultsAmong peers: Int, seed: UInt64) {
         settings = .withCombinedFaults(peers: peers, seed: seed)
@@ -107,6 +117,7 @@ package struct Simulation: Hashable, Sendable {
         if hasHiccups { return testBriefDisturbances() }
         if hasDamagedLinks { return testDamagedLinks() }
         if hasDefects { return testDefects() }
+        if checksOutages { return testOutageRecords() }
         if combinesFaults {
             var comparison = GivingWayComparison(settings)
             return comparison.run()
@@ -146,6 +157,13 @@ package struct Simulation: Hashable, Sendable {
         // This test comes last, because it leaves the leader paused.
         run.verifyDrainYieldsToPause()
         return run.cluster
+    }
+
+    private func testOutageRecords() -> SimulatedCluster {
+        var night = NightOfIncidents(settings)
+        night.run.cluster.record(.custom(.trial, settings.serviceDescription))
+        night.verifyRandomIncidents()
+        return night.run.cluster
     }
 
     private func testBriefDisturbances() -> SimulatedCluster {

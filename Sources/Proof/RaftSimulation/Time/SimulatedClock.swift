@@ -36,6 +36,10 @@ struct SimulatedClock: Hashable, Sendable {
         return Instant(microseconds: UInt64(shown))
     }
 
+    func timeSinceBoot(at time: TrueTime) -> Duration {
+        .microseconds(Int64(instant(at: time).microseconds) - firstReading)
+    }
+
     /// Returns the first true time at which the clock shows this instant or a later one.
     func time(of instant: Instant) -> TrueTime {
         let missing = Int64(instant.microseconds) - reading

@@ -1,0 +1,47 @@
+internal import RaftGuard
+internal import RaftService
+internal import RaftWire
+
+/// An ordinary event on the leader's machine that interrupts the service once.
+enum Incident: CaseIterable {
+    case transfer, drain, restart, reboot
+    case crashedService, failingCheck
+    case killedDaemon, powerCut, cutCable
+    /// All followers lose their power.
+    case lostMajority
+    /// All machines lose their power.
+    case blackout
+
+    /// The cause that the record must name.
+    var cause: Outage.Cause {
+        switch self {
+        case .transfer: .requested
+        case .drain: .drained
+        case .restart: .stopped
+        case .reboot: .shutdown
+        case .crashedService: .failed
+        case .failingCheck: .check
+        case .killedDaemon: .died
+        case .powerCut, .cutCable, .blackout: .silent
+        case .lostMajority: .lease
+        }
+    }
+
+    /// Whether no leader can say when the outage began, so that its length may be an upper bound.
+    var silencesLeader: Bool { cause == .died || cause == .silent }
+
+    func isPossible(with settings: Settings) -> Bool {
+        // If one of two peers hands over and exits, the lost majority is a second outage.
+        let isFailure = self == .crashedService || self == .failingCheck
+        if settings.peers == 2, isFailure, settings.command?.exitPolicy == .exit { return false }
+        return switch self {
+        case .restart, .reboot: settings.peers != 2
+        case .blackout: true
+        case .crashedService: settings.command?.plan.service != .nothing
+        case .failingCheck: settings.command?.plan.check != nil
+        case .transfer, .drain, .killedDaemon, .powerCut, .lostMajority: settings.peers > 1
+        // With two peers, this is the same as a lost majority.
+        case .cutCable: settings.peers > 2
+        }
+    }
+}

@@ -1,0 +1,113 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftWire
+
+// Compares the peers' records with what has really happened.
+extension NightOfIncidents {
+    mutating func verifyRecord(
+        of incident: Incident, on host: Int, ignoring earlier: Set<LeaderTime>
+    ) {
+        let records = run.peers.indices.map { index in
+            run.fetchOutages(from: index).filter { !earlier.contains($0.outage.id) }
+        }
+        guard run.hasNoViolations else { return }
+        let outages = Set(records.joined().map(\.outage))
+        guard gaps.count == 1, outages.count == 1, let gap = gaps.first, let outage = outages.first
+        else {
+            return run.cluster.reportViolation(
+                "\(incident) has caused \(gaps.count) outages and \(outages.count) different records"
+            )
+        }
+        let length = Duration.microseconds(gap.upperBound - gap.lowerBound)
+        let problem: String? =
+            if !hasTrueCause(outage, incident, on: host) {
+                "has the wrong cause"
+            } else if !hasTrueLength(outage, incident, length) {
+                "has the wrong length"
+            } else if records.count(where: { !$0.isEmpty }) < run.quorum {
+                "has reached only a minority"
+            } else if !haveTrueDates(records, endingAt: gap.upperBound) {
+                "has the wrong date"
+            } else {
+                nil
+            }
+        guard let problem else { return }
+        let text = outage.lengthInWords + ", " + outage.explanation { "peer \($0)" }
+        run.cluster.reportViolation(
+            "the record of its \(incident) of \(length.milliseconds) ms \(problem): \(text)",
+            by: host)
+    }
+
+    private func hasTrueCause(_ outage: Outage, _ incident: Incident, on host: Int) -> Bool {
+        guard outage.reason == Outage.Reason(incident.cause, on: run.peers[host].id),
+            outage.laterFailure == nil
+        else { return false }
+        switch incident {
+        case .blackout: return outage.wereAllPeersDown
+        case .lostMajority:
+            // The cause already names the majority. Only a long absence must be called a loss.
+            let absence = Duration.microseconds(repairTime - gaps[0].lowerBound)
+            let limit = max(outage.length / 2, run.settings.timing.electionTimeout.upperBound)
+            let wasBrief = absence < limit + .seconds(1)
+            return (outage.lackedMajority || wasBrief) && !outage.wereAllPeersDown
+        default:
+            // A cluster of one has no peer to spare, and a cluster of two has no vote to spare.
+            if outage.wereAllPeersDown { return run.peers.count == 1 }
+            return !outage.lackedMajority || run.peers.count == 2
+        }
+    }
+
+    private func hasTrueLength(_ outage: Outage, _ incident: Incident, _ length: Duration) -> Bool {
+        // Reports and datagrams take time, and clocks drift.
+        let margin = Duration.milliseconds(30) + length / 200
+        var shortest = length - margin
+        var longest = length + margin
+        // Only the next check notices that a running service has begun or ceased to work.
+        if incident == .failingCheck { shortest -= checkInterval }
+        if incident == .failingCheck || hasServiceWarmedUp { longest += checkInterval }
+        switch outage.bound {
+        case nil: break
+        case .atMost where incident == .blackout: longest += .seconds(60)
+        case .atMost where incident.silencesLeader: longest += run.settings.timing.heartbeatInterval
+        case .atMost where outage.wereAllPeersDown: break
+        case .atMost, .atLeast, .unknown: return false
+        }
+        return (shortest...longest).contains(outage.length)
+    }
+
+    /// Returns whether each peer has dated its record by its own wall clock.
+    private func haveTrueDates(_ records: [[OutageRecord]], endingAt end: TrueTime) -> Bool {
+        // A peer does not correct a date for a clock that is within a second of its own.
+        let margin = checkInterval + .milliseconds(1_200)
+        return records.indices.allSatisfy { index in
+            let date = run.cluster.wallClockDate(of: index) - .microseconds(run.now - end)
+            return records[index].allSatisfy {
+                (date - margin...date + margin).contains($0.endDate)
+            }
+        }
+    }
+
+    private var checkInterval: Duration { run.cluster.guardPlan.check?.interval ?? .zero }
+
+    private var hasServiceWarmedUp: Bool {
+        guard let host = run.serviceHost, case .warmsUp = run.peers[host].defect else {
+            return false
+        }
+        return true
+    }
+}
+
+extension SimulatedOperator {
+    /// Asks a peer for its finished outages, and returns them with the oldest first.
+    mutating func fetchOutages(from index: Int) -> [OutageRecord] {
+        var records: [OutageRecord] = []
+        var next: UInt64? = 0
+        while let count = next,
+            case .outages(let page)? = request(.outages(after: count), from: index, isLossy: false)
+        {
+            records += page.records
+            next = page.next
+        }
+        return records.reversed()
+    }
+}
