@@ -258,7 +258,6 @@ simulation() {
 495 530 --peers all --hiccups
 530 570 --peers all --links
 600 630 --peers all --combined
-630 660 --peers all --outages
 END
 }
 

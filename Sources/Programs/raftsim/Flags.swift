@@ -47,7 +47,7 @@ extension Flag {
     static let defects = Flag(
         "--defects", .none,
         "break the service on some machines, and test failovers and drains; add --resources "
-            + "for units, and --verdict to test raftctl check")
+            + "for units, and --verdict to test raftctl check and history")
     static let links = Flag(
         "--links", .none,
         "damage links around a healthy majority, where the service must settle; --peers all "
@@ -56,9 +56,6 @@ extension Flag {
         "--combined", .none,
         "combine bad links with broken services, disks and machines, where giving way must not "
             + "make things worse; --peers all then means 3 to 5")
-    static let outages = Flag(
-        "--outages", .none,
-        "cause ordinary incidents, whose records in the history must agree with a client")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "give every run the timing that raftctl init writes for TIME, such as 3s")
@@ -101,8 +98,8 @@ let syntax = ProgramSyntax(
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
         .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .links, .combined,
-        .outages, .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker,
-        .noBytes, .members,
+        .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker, .noBytes,
+        .members,
     ],
     commands: [ExploreCommand.syntax, DistanceCommand.syntax],
     sections: [

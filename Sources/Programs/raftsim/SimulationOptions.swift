@@ -26,7 +26,7 @@ struct SimulationOptions {
     let timeout: Duration?
 
     let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
-    let hasDamagedLinks, combinesFaults, checksOutages: Bool
+    let hasDamagedLinks, combinesFaults: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let pagePath, svgPath: String?
@@ -47,7 +47,6 @@ struct SimulationOptions {
         hasDefects = arguments.has(.defects)
         hasDamagedLinks = arguments.has(.links)
         combinesFaults = arguments.has(.combined)
-        checksOutages = arguments.has(.outages)
         timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.parseCount(.changes, in: 1...100)
@@ -64,9 +63,6 @@ struct SimulationOptions {
             .defects: [.changes, .standby, .hiccups],
             .links: [.verdict, .resources, .changes, .standby, .hiccups, .defects],
             .combined: [.verdict, .resources, .changes, .standby, .hiccups, .defects, .links],
-            .outages: [
-                .verdict, .resources, .changes, .standby, .hiccups, .defects, .links, .combined,
-            ],
         ]
         for (mode, flags) in incompatible where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
@@ -146,6 +142,7 @@ extension SimulationOptions {
         if hasResources, !hasDefects { simulation.settings.useFloatingAddress() }
         simulation.settings.recordsMembers = !isFixed
         simulation.checksVerdict = checksVerdict
+        simulation.checksOutages = checksVerdict && hasDefects
         for kind in disabledFaults { simulation.settings.mix[kind] = 0 }
         return simulation
     }
@@ -158,7 +155,6 @@ extension SimulationOptions {
         }
         if hasDamagedLinks { return Simulation(damagedLinksAmong: peers, seed: seed) }
         if combinesFaults { return Simulation(combinedFaultsAmong: peers, seed: seed) }
-        if checksOutages { return Simulation(outagesAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
@@ -180,8 +176,7 @@ extension SimulationOptions {
         func commaSeparated(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
-        let hasOwnFaults =
-            hasHiccups || hasDefects || hasDamagedLinks || combinesFaults || checksOutages
+        let hasOwnFaults = hasHiccups || hasDefects || hasDamagedLinks || combinesFaults
         let values: KeyValuePairs<Flag, String?> = [
             .peers: peers,
             .seconds: changes == nil && !hasOwnFaults ? "\(seconds)" : nil,
@@ -194,7 +189,7 @@ extension SimulationOptions {
         let switches: KeyValuePairs<Flag, Bool> = [
             .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
             .resources: hasResources, .hiccups: hasHiccups, .defects: hasDefects,
-            .links: hasDamagedLinks, .combined: combinesFaults, .outages: checksOutages,
+            .links: hasDamagedLinks, .combined: combinesFaults,
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
             + switches.filter(\.value).map(\.key.name)

@@ -3,7 +3,7 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// The test of `raftsim --outages`, which causes incidents while a client watches the service.
+/// Causes ordinary incidents while a client watches the service.
 ///
 /// Each incident must leave one record, which agrees with the client and survives a rolling reboot.
 struct NightOfIncidents {

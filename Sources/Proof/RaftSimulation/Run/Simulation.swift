@@ -43,15 +43,8 @@ package struct Simulation: Hashable, Sendable {
     /// Whether the run combines faults, and compares the result with a cluster that never gives way.
     private var combinesFaults = false
 
-    /// Whether the run compares the records of outages with what a client has seen.
-    private var checksOutages = false
-
-    /// Creates a run with a few ordinary incidents, each of which must leave a true record.
-    package init(outagesAmong peers: Int, seed: UInt64) {
-        settings = .withIncidents(peers: peers, seed: seed)
-        faultyMilliseconds = 0
-        checksOutages = true
-    }
+    /// Whether a second cluster compares its records of outages with what a client has seen.
+    package var checksOutages = false
 
     /// Creates a run in which a fault of the network meets broken services, disks and machines.
     package init(combinedFaultsAmong peers: Int, seed: UInt64) {
@@ -116,8 +109,8 @@ package struct Simulation: Hashable, Sendable {
         if let changes { return testMembershipChanges(changes) }
         if hasHiccups { return testBriefDisturbances() }
         if hasDamagedLinks { return testDamagedLinks() }
+        if checksOutages, let failed = findWrongOutageRecord() { return failed }
         if hasDefects { return testDefects() }
-        if checksOutages { return testOutageRecords() }
         if combinesFaults {
             var comparison = GivingWayComparison(settings)
             return comparison.run()
@@ -159,11 +152,14 @@ package struct Simulation: Hashable, Sendable {
         return run.cluster
     }
 
-    private func testOutageRecords() -> SimulatedCluster {
+    private func findWrongOutageRecord() -> SimulatedCluster? {
+        var settings = Settings.withIncidents(peers: self.settings.peers, seed: self.settings.seed)
+        settings.keepsWholeTrace = self.settings.keepsWholeTrace
+        settings.recordsDatagrams = self.settings.recordsDatagrams
         var night = NightOfIncidents(settings)
         night.run.cluster.record(.custom(.trial, settings.serviceDescription))
         night.verifyRandomIncidents()
-        return night.run.cluster
+        return night.run.hasNoViolations ? nil : night.run.cluster
     }
 
     private func testBriefDisturbances() -> SimulatedCluster {
