@@ -54,6 +54,14 @@ struct OutageRecordTests {
         #expect(rig.outages == ["\(isSlowToGetReady ? 8 : 5).0 s: the service failed on 10.0.0.1"])
     }
 
+    @Test("a service that has been up is down if its checks fail during a grace period")
+    func gracePeriod() {
+        var rig = serving(GuardPlan(check: HealthCheckPlan()))
+        for _ in 1...4 { rig.report(.checkFailed(startedAt: rig.now), for: 1) }
+        rig.report(.checked(.passing), for: 0)
+        #expect(rig.outages == ["4.0 s: the health check failed on 10.0.0.1"])
+    }
+
     @Test("a unit that the operator stops during a pause is down")
     func migration() {
         var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .units))

@@ -116,7 +116,9 @@ struct OutageTracker: Hashable, Sendable {
             outage.laterFailure = outage.laterFailure ?? loss
         }
         // Followers do not hear each other, so every election begins without a majority.
-        let isolation = lastTimeWithoutMajority.map { last.age - (now - $0) } ?? .zero
+        let hasLostLease = outage.reason.cause == .lease && outage.id.term == last.time.term
+        let timeInDoubt = hasLostLease ? outage.length : last.age
+        let isolation = lastTimeWithoutMajority.map { timeInDoubt - (now - $0) } ?? .zero
         guard isolation > timing.majoritySilence else { return outage }
         outage.timeWithoutMajority += isolation
         // It may have been the others that left.

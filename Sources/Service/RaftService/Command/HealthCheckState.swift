@@ -38,6 +38,8 @@ struct HealthCheckState: Hashable, Sendable {
         var pass = Pass.never
         var hasReachedLimit = false
         var wasPassingWhenTurnedOff = false
+        /// The failures in a row, even in a grace period, or `nil` while the run is starting up.
+        var failuresSinceUp: Int?
     }
 
     /// The results of `--check-on all` that decide this peer's fitness, and outlive its runs.
@@ -110,11 +112,18 @@ extension HealthCheckState {
     }
 
     mutating func recordFailure(startedAt start: Instant) {
-        if !isOff, failureStart == nil { failureStart = start }
+        guard !isOff else { return }
+        failureStart = failureStart ?? start
+        run.failuresSinceUp? += 1
     }
 
     private mutating func updateFailureSeries(with result: HealthCheckResult, at now: Instant) {
-        if result == .passing { endFailureSeries(at: now) } else { recordFailure(startedAt: now) }
+        if result == .passing {
+            endFailureSeries(at: now)
+            run.failuresSinceUp = 0
+        } else if failureStart == nil {
+            failureStart = now
+        }
     }
 
     private mutating func endFailureSeries(at now: Instant) {
@@ -127,6 +136,7 @@ extension HealthCheckState {
     mutating func requireNewPass(at now: Instant) {
         if scope == .leader { endFailureSeries(at: now) }
         run.condition = .unknown
+        run.failuresSinceUp = nil
         run.wasPassingWhenTurnedOff = false
         if run.pass == .current { run.pass = .outdated }
     }
@@ -143,6 +153,7 @@ extension HealthCheckState {
         self.isPaused = isPaused
         requireNewPass(at: now)
         run.wasPassingWhenTurnedOff = isOff && wasPassing
+        if !isPaused { run.failuresSinceUp = 0 }
         machine?.result = nil
         if isOff, !showsOutage { endFailureSeries(at: now) }
         if isOff { machineCondition.forgetPass() }
@@ -209,6 +220,8 @@ extension HealthCheckState {
 
     /// Whether enough checks have failed in a row to be an outage.
     var showsOutage: Bool {
+        // In a grace period, the guard sends no result after that of the first failure.
+        if let count = run.failuresSinceUp, count > 1, count >= failureLimit { return true }
         guard case .failing(_, let times, _) = condition else { return false }
         return failureStart != nil && times >= failureLimit
     }
