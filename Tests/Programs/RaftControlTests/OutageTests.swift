@@ -20,7 +20,9 @@ struct OutageTests {
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    /// Returns an outage of 12 s. Each peer leads the term with its own number.
+    /// Returns an outage of 12 s.
+    ///
+    /// Each peer leads the term with its own number.
     private func record(_ cause: Outage.Cause, on old: UInt64, endedBy new: UInt64, hoursAgo: Int)
         -> OutageRecord
     {

@@ -2,7 +2,9 @@ package import Raft
 
 /// A period in which the cluster's service was down.
 package struct Outage: Hashable, Sendable {
-    /// Why the service is not up. The raw values appear in datagrams, files, logs and JSON.
+    /// Why the service is not up.
+    ///
+    /// The raw values appear in datagrams, files, logs and JSON.
     package enum Cause: String, Sendable {
         /// The service is not due, as in a new cluster. Such a period is never recorded.
         case idle
@@ -59,7 +61,9 @@ package struct Outage: Hashable, Sendable {
     package var knownLength: Duration? { bound == .unknown ? nil : length }
     package var lackedMajority: Bool { timeWithoutMajority > length / 2 }
 
-    /// Marks the length as a bound. One that may be too long and too short is unknown.
+    /// Marks the length as a bound.
+    ///
+    /// One that may be too long and too short is unknown.
     package mutating func markLength(as new: Bound) {
         bound = bound == nil || bound == new ? new : .unknown
     }

@@ -10,7 +10,9 @@ package struct OutagePage: Hashable, Sendable {
     /// The peer's wall clock.
     package let date: Duration
 
-    /// The outage that lasts now, as far as the peer knows. Only the first page has it.
+    /// The outage that lasts now, as far as the peer knows.
+    ///
+    /// Only the first page has it.
     package var current: OutageRecord?
     /// Whether the service has started, so that its first check may still end `current` in the past.
     package var awaitsFirstCheck = false

@@ -5,7 +5,9 @@ internal import RaftWire
 
 // What "up" and "down" mean in `raftctl history`, for an address, a unit and a command alike.
 extension LeaderCommand {
-    /// Tells the peer what the clients get from the current run. Repeating that changes nothing.
+    /// Tells the peer what the clients get from the current run.
+    ///
+    /// Repeating that changes nothing.
     func reportAvailability<Machine>(
         to peer: inout RaftServer<Machine>, _ system: SystemState, at now: Instant
     ) {
