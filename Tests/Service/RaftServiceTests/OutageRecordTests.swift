@@ -68,7 +68,7 @@ struct OutageRecordTests {
         _ = rig.ask(.pause(true))
         rig.report(.activating(Term(5)), for: 8)
         rig.report(started, for: 0)
-        #expect(rig.outages == ["8.0 s: the service was down during a pause on 10.0.0.1"])
+        #expect(rig.outages == ["8.0 s: maintenance on 10.0.0.1, during raftctl pause"])
     }
 
     @Test(

@@ -39,7 +39,7 @@ extension Outage.Cause {
         case .steppedDown: "\(machine) gave up the leadership"
         case .requested: "\(machine) handed over on request"
         case .drained: "\(machine) was drained"
-        case .paused: "the service was down during a pause on \(machine)"
+        case .paused: "maintenance on \(machine), during raftctl pause"
         case .stopped: "raftd was stopped or restarted on \(machine)"
         case .shutdown: "\(machine) was shut down or rebooted"
         case .removed: "\(machine) left the cluster"
