@@ -60,13 +60,15 @@ class Attacker:
         """Records the datagrams between the peers."""
         peers = set(self.addresses.values())
         while True:
-            frame, where = self.wire.recvfrom(2048)
+            frame, where = self.wire.recvfrom(1 << 16)
             if not self.is_playing and where[2] != socket.PACKET_OUTGOING \
                     and frame[12:14] == b"\x08\0" and frame[23] == UDP:
                 ends = (socket.inet_ntoa(frame[26:30]), socket.inet_ntoa(frame[30:34]))
                 if peers.issuperset(ends):
-                    self.tape.append(Heard(*ends, *struct.unpack("!HH", frame[34:38]),
-                                           frame[42:34 + struct.unpack("!H", frame[38:40])[0]]))
+                    # A virtual link delivers a batch of datagrams as one frame, which could not be sent again.
+                    payload = frame[42:34 + struct.unpack("!H", frame[38:40])[0]]
+                    for datagram in payload.replace(b'}{"v":', b'}\0{"v":').split(b"\0"):
+                        self.tape.append(Heard(*ends, *struct.unpack("!HH", frame[34:38]), datagram))
 
     def frame(self, packet, target):
         """A packet in a frame to the host of a peer."""

@@ -95,7 +95,6 @@ def create_the_cluster(test):
 
 
 def raftd_dies(test):
-    """This comes first, because a peer that restarts forgets its part of the history."""
     leader, _ = test.moves(lambda leader: leader.type("systemctl kill --kill-who=main --signal=KILL raftd@web"))
     test.journal_has(leader, "raftd@web.service: Scheduled restart job")
 
@@ -138,7 +137,10 @@ def the_leader_is_cut_off(test):
     test.shows(leader, "There is no leader")
     test.prints(follower, "raftctl state", "check the power, the network and the firewall there")
     call("ip", "link", "set", leader.port, "master", "net")
-    test.shows(test.settles(), "Why did the leader change?")
+    leader = test.settles()
+    leader.type("stty columns 80")
+    test.shows(leader, "Why did the leader change?")
+    leader.type("stty columns 0")
 
 
 def a_peer_cannot_start(test):
