@@ -139,7 +139,7 @@ def the_leader_is_cut_off(test):
     call("ip", "link", "set", leader.port, "master", "net")
     leader = test.settles()
     leader.type("stty columns 80")
-    test.shows(leader, "Why did the leader change?")
+    test.type(leader, "Why did the leader change?")
     leader.type("stty columns 0")
 
 
