@@ -51,6 +51,7 @@ struct OutageTracker: Hashable, Sendable {
         var merged = isNewer ? other : own
         if isNewer, other.time.term == own.time.term, !own.wereAllPeersDown {
             // A peer that was frozen reads old heartbeats, which the leader's clock gives away.
+            // If the last heartbeat is 60 s old, one sent 0.1 s later is at least 59.8 s old.
             // The factor allows for clocks that run at different rates.
             merged.age = max(other.age, own.age - (other.time - own.time) * 2)
         }
@@ -115,13 +116,14 @@ struct OutageTracker: Hashable, Sendable {
             outage.markLength(as: .atMost)
             outage.laterFailure = outage.laterFailure ?? loss
         }
-        // Followers do not hear each other, so every election begins without a majority.
+        // A leader that has lost its lease lacked a majority even before it stepped down.
         let hasLostLease = outage.reason.cause == .lease && outage.id.term == last.time.term
         let timeInDoubt = hasLostLease ? outage.length : last.age
         let isolation = lastTimeWithoutMajority.map { timeInDoubt - (now - $0) } ?? .zero
+        // Followers do not hear each other, so every election begins without a majority.
         guard isolation > timing.majoritySilence else { return outage }
         outage.timeWithoutMajority += isolation
-        // It may have been the others that left.
+        // Do not blame the lost leader, because its followers may have been the ones that left.
         outage.laterFailure = last.outage?.laterFailure
         return outage
     }

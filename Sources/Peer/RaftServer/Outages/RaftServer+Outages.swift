@@ -39,7 +39,7 @@ package enum RunAvailability: Hashable, Sendable {
     case unchecked
     /// A check has failed, but that is no outage yet.
     case doubtful
-    /// An unchecked command has exited with 0.
+    /// A command without a health check has exited with 0.
     case resting
 }
 
@@ -172,12 +172,12 @@ extension RaftServer {
 
     private mutating func saveHistoryIfDue(_ step: inout ServerStep) {
         let elapsed = step.now - outages.lastSaveTime
-        // A flush in the middle of a failover could delay that of a vote.
         guard elapsed >= OutageHistory.shortestSaveInterval,
             outages.hasUnsavedChange || elapsed >= OutageHistory.stampInterval
         else { return }
         let last = outages.tracker.availability(at: step.now)
         if let outage = last.outage {
+            // A flush in the middle of a failover could delay that of a vote.
             guard outages.hasUnsavedChange || outage.id != outages.savedOutage,
                 outage.length + last.age > node.timing.majoritySilence
             else { return }

@@ -2,7 +2,7 @@ package import Raft
 
 /// An outage with its date, and with the leadership under which it has ended.
 ///
-/// A date is a time since 1970 on the wall clock of whoever holds the record.
+/// A date is a time since 1970 on the wall clock of the machine that has the record.
 package struct OutageRecord: Hashable, Sendable {
     package var outage: Outage
     package var startDate: Duration
