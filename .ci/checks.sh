@@ -38,6 +38,11 @@ imports() {
     refuse_import 'Foundation[A-Za-z]*|XCTest' Sources
     # The thread sanitizer crashes now and then on an empty value that generic code passes on.
     if git grep -n SystemRandomNumberGenerator -- 'Sources/*.swift'; then fail "use SystemGenerator"; fi
+    # It also reports a race whenever a thread has had to wait for a Mutex.
+    local module
+    for module in ${threaded//,/ }; do
+        if git grep -nE '\bMutex[<(]' -- "Tests/*/${module}Tests/*"; then fail "use Locked"; fi
+    done
     # The floor plan: a folder imports only Support and the folders above it. raftsim is the front of Proof.
     refuse_import "$(modules_of Peer Service Programs Proof)" Sources/Support
     refuse_import "$(modules_of Service Programs Proof)" Sources/Peer

@@ -5,7 +5,6 @@ import Raft
 import RaftConfiguration
 import RaftStore
 import RaftWire
-import Synchronization
 import Testing
 
 @testable import ExampleViews
@@ -89,16 +88,16 @@ final class FakePeers: Sendable {
     /// The path of the cluster file that lists the fake peers.
     let path: String
 
-    private let state: Mutex<State>
+    private let state: Locked<State>
     private let peers: [Peer]
-    private let isStopped = Mutex(false)
+    private let isStopped = Locked(false)
 
     init(
         _ initialState: State = State(),
         at addresses: [SocketAddress] = Array(repeating: .loopback(.ipv4, port: 0), count: 3)
     ) throws {
         peers = try zip(1..., addresses).map { try Peer($0, at: $1) }
-        self.state = Mutex(initialState)
+        self.state = Locked(initialState)
         path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
         try list(peers.map(\.id))
         Thread.detachNewThread { [self] in replyUntilStopped() }
@@ -111,7 +110,7 @@ final class FakePeers: Sendable {
     }
 
     /// Reads or changes the peers' state while holding its lock.
-    func change<Result>(_ body: (inout sending State) -> sending Result) -> sending Result {
+    func change<Result>(_ body: (inout State) -> Result) -> Result {
         state.withLock(body)
     }
 
@@ -357,8 +356,8 @@ extension FakePeers {
 
 /// Provides a console for a command, and captures what the command writes to it.
 final class CapturedOutput: Sendable {
-    private let outputBuffer = Mutex("")
-    private let errorBuffer = Mutex("")
+    private let outputBuffer = Locked("")
+    private let errorBuffer = Locked("")
     private let isTerminal: Bool
 
     init(isTerminal: Bool = false) { self.isTerminal = isTerminal }

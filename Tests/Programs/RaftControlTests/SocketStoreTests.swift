@@ -2,7 +2,6 @@ import Foundation
 import RaftPOSIX
 import Raft
 import RaftStore
-import Synchronization
 import Testing
 
 @testable import RaftControl
@@ -12,7 +11,7 @@ import Testing
 /// It sends one prepared response on each connection.
 private final class FakeSocket: Sendable {
     let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
-    private let receivedRequests = Mutex<[String]>([])
+    private let receivedRequests = Locked<[String]>([])
 
     /// All requests received so far.
     var requests: [String] { receivedRequests.withLock { $0 } }

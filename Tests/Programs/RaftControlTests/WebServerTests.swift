@@ -224,7 +224,7 @@ struct WebServerTests {
                 try? FileManager.default.removeItem(atPath: directory)
             }
             let output = CapturedOutput()
-            let statuses = Mutex<[String]>([])
+            let statuses = Locked<[String]>([])
             let requests = [
                 ("/state", "localhost"), ("/state", "given"), ("/state", "other"),
                 ("/metrics", "given"), ("/leader", "given"), ("/health/demo", "given"),
