@@ -21,7 +21,7 @@ struct StoreClientTests {
 
     @Test("client operations are linearizable under faults")
     func linearizable() {
-        var simulation = Simulation(peers: 3, seed: 21, seconds: 12)
+        var simulation = Simulation(peers: 3, seed: 15, seconds: 12)
         simulation.settings.storeClients = 8
         simulation.settings.clientInterval = 1_000
         let cluster = simulation.run()

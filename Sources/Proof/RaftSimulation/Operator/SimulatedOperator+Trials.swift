@@ -175,8 +175,9 @@ extension SimulatedOperator {
             return
         }
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))
+        let unfailed = eligibleMachines.filter { peers[$0].node.host.fitness.failure == nil }
+        let limit = settings.failoverLimits(for: trial, haveAllSparesFailed: unfailed == [leader])
         let result = run(trial)
-        let limit = settings.failoverLimits(for: trial)
         let leaderlessTime = result.leaderlessTime ?? .max
         let exceedsLimit = result.terms > limit.terms || leaderlessTime > limit.leaderlessTime
         guard hasNoViolations, exceedsLimit else { return }

@@ -8,7 +8,12 @@ extension Settings {
     /// The limits are well above what `raftsim distance` measures, so bad luck alone does not
     /// exceed them. A run that exceeds them has had repeated split votes, or has fallen back on the
     /// election timeout.
-    func failoverLimits(for trial: LeadershipTrial) -> (terms: Int, leaderlessTime: Int64) {
+    ///
+    /// `haveAllSparesFailed` means that the service has failed on every successor, but not on the
+    /// leader.
+    func failoverLimits(for trial: LeadershipTrial, haveAllSparesFailed: Bool = false) -> (
+        terms: Int, leaderlessTime: Int64
+    ) {
         // Without probing, no peer notices a missing leader before its election timeout, and two
         // peers can time out together.
         let slowFailover = (6, 8 * longestTimeout + failoverTime)
@@ -29,6 +34,10 @@ extension Settings {
         case .transferAfterDeath:
             let failedAttempt = hasAtMostTwoEligiblePeers ? shortestTimeout : 0
             return (2, 150_000 + failedAttempt + electionTime)
+        // The only working peer gives way at the maximum election timeout. The others then leave it
+        // four heartbeats in which to win again.
+        case .deafLeader where haveAllSparesFailed:
+            return (2, longestTimeout + 4 * heartbeat + 100_000 + electionTime)
         case .deafLeader: return (2, deafLeaderFailoverTime)
         // No peer can know that the new leader is dead before its first heartbeat is late. The
         // followers notice that at different times, so two of them can compete once. The old leader
