@@ -166,7 +166,7 @@ struct CommandTests {
             let age = (Instant.now - Instant.zero) + .seconds(3 * 86_400)
             peers.change { $0.age = age }
             func day() -> Substring {
-                WallClock.timestamp(millisecondsAgo: Int(age.milliseconds)).prefix(10)
+                WallClock.timestamp(of: WallClock.date - age).prefix(10)
             }
             // Midnight may pass while the command runs.
             let before = day()
@@ -210,8 +210,8 @@ struct CommandTests {
             let output = CapturedOutput()
             var watch = try ClusterWatch(peers.context("watch", on: output))
             let pipe = try SilentPipe()
-            let before = WallClock.timestamp(millisecondsAgo: 61_000)
-            let after = WallClock.timestamp(millisecondsAgo: 59_000)
+            let before = WallClock.timestamp(of: WallClock.date - .seconds(61))
+            let after = WallClock.timestamp(of: WallClock.date - .seconds(59))
             func lines(_ count: Int) throws -> [Substring] {
                 let end = Instant.now + .seconds(5)
                 while output.text.split(separator: "\n").count < count, Instant.now < end {

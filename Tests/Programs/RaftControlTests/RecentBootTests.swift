@@ -61,8 +61,7 @@ struct RecentBootTests {
 
     @Test("a timestamp stays valid if the wall clock is not set yet, and the event precedes 1970")
     func unsetWallClock() {
-        let ago = Int(WallClock.millisecondsSince1970) + 3_600_500
-        let timestamp = WallClock.timestamp(millisecondsAgo: ago)
+        let timestamp = WallClock.timestamp(of: .milliseconds(-3_600_500))
         #expect(timestamp.wholeMatch(of: /1969-12-31T\d\d:\d\d:\d\d\.\d{3}Z/) != nil)
     }
 }

@@ -70,9 +70,9 @@ extension RaftServer {
             {
                 outages.exchange.confirmedTerm = update.availability.time.term
             }
-        }
-        if let update, let record = update.latestRecord {
-            keepRecord(record.redated(by: wallClock.date(at: now) - update.date))
+            if let record = update.latestRecord {
+                keepRecord(record.redated(by: wallClock.date(at: now) - update.date))
+            }
         }
         guard
             let heard = update?.availability

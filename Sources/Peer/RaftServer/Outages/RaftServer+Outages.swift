@@ -8,25 +8,15 @@ struct OutageHistory: Hashable, Sendable {
     var tracker: OutageTracker
     var log = OutageLog()
     var exchange = AvailabilityExchange()
+    var file: HistoryFileState
     fileprivate var electionTime = Instant.zero
     fileprivate var awaitsFirstCheck = false
     /// The outages that this leader has ended in the current step.
     fileprivate var unannounced: [OutageRecord] = []
 
-    fileprivate var owner: UInt64?
-    fileprivate var restored: SavedHistory?
-    fileprivate var hasUnsavedChange = true
-    fileprivate var lastSaveTime = Instant.zero
-    fileprivate var savedOutage: LeaderTime?
-
-    /// How often the file learns that the service is still up, which bounds a total power cut.
-    fileprivate static let stampInterval = Duration.seconds(30)
-    fileprivate static let shortestSaveInterval = Duration.milliseconds(700)
-
     init(of id: NodeID, restoring saved: SavedHistory?, at now: Instant) {
         tracker = OutageTracker(of: id, at: now)
-        restored = saved
-        owner = saved?.owner
+        file = HistoryFileState(owner: saved?.owner, restored: saved)
         for record in saved?.records ?? [] { log.append(record) }
     }
 }
@@ -92,7 +82,7 @@ extension RaftServer {
     mutating func keepRecord(_ record: OutageRecord) {
         guard outages.log.isNew(record) else { return }
         outages.log.append(addingAddresses(to: record))
-        outages.hasUnsavedChange = true
+        outages.file.hasUnsavedChange = true
     }
 
     private func addingAddresses(to record: OutageRecord) -> OutageRecord {
@@ -139,66 +129,5 @@ extension RaftServer {
                 current, endDate: page.date, term: last.time.term, leader: last.leader)
         }
         return page
-    }
-}
-
-// The file `history`.
-extension RaftServer {
-    mutating func setWallClock(to date: Duration, at now: Instant) {
-        let jump = date - wallClock.date(at: now)
-        let isFirstReading = wallClock.date == .zero
-        wallClock = WallClockReading(date: date, readTime: now)
-        guard isFirstReading || abs(jump.milliseconds) > 1_000 else { return }
-        forgetOutagesOfOtherCluster(at: now)
-        outages.log.redate(by: jump, except: outages.restored?.records ?? [])
-        outages.hasUnsavedChange = true
-        guard let saved = outages.restored?.lastUpdate else { return }
-        let elapsed = date - saved.date
-        let isPlausible =
-            elapsed >= .zero && elapsed < .seconds(365 * 86_400)
-            && saved.date >= WallClockReading.startOf2026
-        outages.tracker.restore(saved.availability, after: isPlausible ? elapsed : nil, at: now)
-    }
-
-    private mutating func forgetOutagesOfOtherCluster(at now: Instant) {
-        let owner = node.record?.clusterID ?? node.disk ?? 0
-        guard owner != outages.owner else { return }
-        if let old = outages.owner, old != node.disk, node.record?.ancestors.contains(old) != true {
-            outages = OutageHistory(of: node.id, restoring: nil, at: now)
-        }
-        outages.owner = owner
-        outages.hasUnsavedChange = true
-    }
-
-    private mutating func saveHistoryIfDue(_ step: inout ServerStep) {
-        let elapsed = step.now - outages.lastSaveTime
-        guard elapsed >= OutageHistory.shortestSaveInterval,
-            outages.hasUnsavedChange || elapsed >= OutageHistory.stampInterval
-        else { return }
-        let last = outages.tracker.availability(at: step.now)
-        if let outage = last.outage {
-            // A flush in the middle of a failover could delay that of a vote.
-            guard outages.hasUnsavedChange || outage.id != outages.savedOutage,
-                outage.length + last.age > node.timing.majoritySilence
-            else { return }
-        } else {
-            guard outages.hasUnsavedChange || node.hasRecentLeaderContact(at: step.now) else {
-                return
-            }
-        }
-        guard let history = historyToSave(at: step.now) else { return }
-        step.output.actions.history = history
-        outages.hasUnsavedChange = false
-        outages.lastSaveTime = step.now
-        outages.savedOutage = last.outage?.id
-    }
-
-    /// Returns what the file should contain, or `nil` if this process has learned nothing.
-    package func historyToSave(at now: Instant) -> SavedHistory? {
-        let last = outages.tracker.availability(at: now)
-        guard tracksOutages, let owner = outages.owner, !last.wereAllPeersDown else { return nil }
-        return SavedHistory(
-            owner: owner, lastUpdate: AvailabilityUpdate(last, date: wallClock.date(at: now)),
-            records: outages.log.records)
     }
 }

@@ -58,9 +58,4 @@ extension LeaderCommand {
             since: max(start, run.startOrderTime), isFromFailedCheck: check.failureStart != nil)
         peer.report(.run(availability, in: run.term, at: now))
     }
-
-    /// Returns when the guard tells the service to stop, unless the lease is renewed.
-    func noticeTime(of run: CommandRun) -> Instant {
-        run.leaseUntil - settings.plan.noticeBeforeEnd
-    }
 }

@@ -135,7 +135,7 @@ extension LeaderCommand {
         // Without `--standby`, the guard starts the service only under a lease, so there is no
         // confirmation to wait for.
         guard run.isLeaseConfirmed || !settings.isStandby else { return .notYet }
-        return now < run.leaseUntil - settings.plan.noticeBeforeEnd ? .granted(run.term) : .fenced
+        return now < noticeTime(of: run) ? .granted(run.term) : .fenced
     }
 
     /// Returns how soon the service could start working if this peer became the leader.

@@ -185,11 +185,16 @@ struct LeaderCommand: Hashable, Sendable {
         return isActive ? .leftRunning : .leftStopped
     }
 
+    /// Returns when the guard tells the service to stop, unless the lease is renewed.
+    func noticeTime(of run: CommandRun) -> Instant {
+        run.leaseUntil - settings.plan.noticeBeforeEnd
+    }
+
     /// Returns the term of the current run, if its lease has not been renewed before the guard asks
     /// the service to stop.
     func interruptedTerm(at now: Instant) -> Term? {
         guard let run, !run.isStandby, !run.isStuck else { return nil }
-        return now >= run.leaseUntil - settings.plan.noticeBeforeEnd ? run.term : nil
+        return now >= noticeTime(of: run) ? run.term : nil
     }
 
     mutating func enterPhase(_ next: Phase, at now: Instant) {
@@ -264,7 +269,7 @@ extension LeaderCommand {
         } else if let lease = node.lease(at: step.now), !run.isStuck,
             step.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
             // Any later, the guard has already asked the service to stop, and ignores extensions.
-            step.now < run.leaseUntil - settings.plan.noticeBeforeEnd
+            step.now < noticeTime(of: run)
         {
             self.run?.leaseUntil = step.now + lease
             step.actions.guardOrders.append(.extend(until: step.now + lease))

@@ -67,12 +67,7 @@ struct SystemClock {
 package enum WallClock {
     /// The current time in UTC in the format of RFC 3339 with milliseconds, such as
     /// `2026-01-31T23:59:59.123Z`.
-    package static var timestamp: String { timestamp(millisecondsAgo: 0) }
-
-    /// Returns the time this many milliseconds ago, in the same format as ``timestamp``.
-    package static func timestamp(millisecondsAgo: Int) -> String {
-        timestamp(of: date - .milliseconds(millisecondsAgo))
-    }
+    package static var timestamp: String { timestamp(of: date) }
 
     /// Returns a time since 1970 in the same format as ``timestamp``.
     package static func timestamp(of date: Duration) -> String {

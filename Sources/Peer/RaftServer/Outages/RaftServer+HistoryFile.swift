@@ -1,0 +1,79 @@
+package import Raft
+package import RaftWire
+
+/// What a peer has read from the file `history`, and when it has last saved that file.
+struct HistoryFileState: Hashable, Sendable {
+    var owner: UInt64?
+    let restored: SavedHistory?
+    var hasUnsavedChange = true
+    var lastSaveTime = Instant.zero
+    var savedOutage: LeaderTime?
+
+    /// How often the file learns that the service is still up, which bounds a total power cut.
+    fileprivate static let stampInterval = Duration.seconds(30)
+    fileprivate static let shortestSaveInterval = Duration.milliseconds(700)
+}
+
+extension RaftServer {
+    mutating func setWallClock(to date: Duration, at now: Instant) {
+        let jump = date - wallClock.date(at: now)
+        let isFirstReading = wallClock.date == .zero
+        wallClock = WallClockReading(date: date, readTime: now)
+        guard isFirstReading || abs(jump.milliseconds) > 1_000 else { return }
+        forgetOutagesOfOtherCluster(at: now)
+        outages.log.redate(by: jump, except: outages.file.restored?.records ?? [])
+        outages.file.hasUnsavedChange = true
+        guard let saved = outages.file.restored?.lastUpdate else { return }
+        let elapsed = date - saved.date
+        let isPlausible =
+            elapsed >= .zero && elapsed < .seconds(365 * 86_400)
+            && saved.date >= WallClockReading.startOf2026
+        outages.tracker.restore(saved.availability, after: isPlausible ? elapsed : nil, at: now)
+    }
+
+    mutating func forgetOutagesOfOtherCluster(at now: Instant) {
+        let owner = node.record?.clusterID ?? node.disk ?? 0
+        guard owner != outages.file.owner else { return }
+        if let old = outages.file.owner, old != node.disk,
+            node.record?.ancestors.contains(old) != true
+        {
+            outages = OutageHistory(of: node.id, restoring: nil, at: now)
+        }
+        outages.file.owner = owner
+        outages.file.hasUnsavedChange = true
+    }
+
+    mutating func saveHistoryIfDue(_ step: inout ServerStep) {
+        let elapsed = step.now - outages.file.lastSaveTime
+        guard elapsed >= HistoryFileState.shortestSaveInterval,
+            outages.file.hasUnsavedChange || elapsed >= HistoryFileState.stampInterval
+        else { return }
+        let last = outages.tracker.availability(at: step.now)
+        if let outage = last.outage {
+            // A flush in the middle of a failover could delay that of a vote.
+            guard outages.file.hasUnsavedChange || outage.id != outages.file.savedOutage,
+                outage.length + last.age > node.timing.majoritySilence
+            else { return }
+        } else {
+            guard outages.file.hasUnsavedChange || node.hasRecentLeaderContact(at: step.now) else {
+                return
+            }
+        }
+        guard let history = historyToSave(at: step.now) else { return }
+        step.output.actions.history = history
+        outages.file.hasUnsavedChange = false
+        outages.file.lastSaveTime = step.now
+        outages.file.savedOutage = last.outage?.id
+    }
+
+    /// Returns what the file should contain, or `nil` if this process has learned nothing.
+    package func historyToSave(at now: Instant) -> SavedHistory? {
+        let last = outages.tracker.availability(at: now)
+        guard tracksOutages, let owner = outages.file.owner, !last.wereAllPeersDown else {
+            return nil
+        }
+        return SavedHistory(
+            owner: owner, lastUpdate: AvailabilityUpdate(last, date: wallClock.date(at: now)),
+            records: outages.log.records)
+    }
+}
