@@ -59,6 +59,13 @@ import Testing
         #expect(reportedCrashes == crashes)
     }
 
+    @Test("a restart that is over before the guard can look is reported, even without a check")
+    mutating func quickRestart() {
+        start(hasCheck: false)
+        status.restarts += 1
+        #expect(report(.active).contains(.report(.activating(Term(7)))))
+    }
+
     @Test(
         "a run that exits with 0 before it passes its check is a crash, however long it takes",
         arguments: [(10, 100, 3), (10, 90_000, 2), (70_000, 100, 3)] as [(UInt64, UInt64, Int)])
@@ -114,11 +121,10 @@ import Testing
     }
 
     @Test(
-        "a new main process is no new start unless systemd has restarted a unit with a check",
-        arguments: [(true, 0), (false, 1)] as [(Bool, UInt32)])
-    mutating func newMainProcess(hasCheck: Bool, restarts: UInt32) {
+        "a new main process is no new start unless systemd has restarted the unit",
+        arguments: [true, false])
+    mutating func newMainProcess(hasCheck: Bool) {
         start(hasCheck: hasCheck)
-        status.restarts = restarts
         status.process = 813
         #expect(report(.active) == [.report(.started(Term(7), process: 813))])
     }

@@ -47,7 +47,7 @@ package struct UnitController: Hashable, Sendable {
         case activating
         /// All units are active, but systemd has restarted one of them since the previous status.
         ///
-        /// This is reported only if the service has a health check, which must then pass again.
+        /// That is an outage, after which the health check must pass again.
         case restarted(process: UInt32)
         /// A unit has ended by itself, or cannot be started.
         case ended(CommandEnd)
@@ -412,7 +412,7 @@ extension UnitController {
 
     private func activityChange(since previousProcess: UInt32?) -> StateChange? {
         let hasRestarted = !isPaused && restartTrackers.contains(where: \.hasJustRestarted)
-        if hasHealthCheck, hasRestarted, previousProcess != nil, let mainProcess {
+        if hasRestarted, previousProcess != nil, let mainProcess {
             return .restarted(process: mainProcess)
         }
         guard mainProcess != previousProcess else { return nil }
