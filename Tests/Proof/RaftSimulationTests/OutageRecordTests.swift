@@ -33,6 +33,13 @@ struct OutageRecordTests {
         #expect(night.run.cluster.violations == [])
     }
 
+    @Test("a freeze that the leader survives counts from its last sign of life", arguments: [1, 2])
+    func survivedFreeze(peers: Int) {
+        var night = NightOfIncidents(settings(for: .nothing, peers: peers))
+        night.verify(.freeze)
+        #expect(night.run.cluster.violations == [])
+    }
+
     private func settings(for service: GuardPlan.ServiceKind, peers: Int = 3) -> Settings {
         var settings = Settings(peers: peers, seed: 1)
         let plan = GuardPlan(

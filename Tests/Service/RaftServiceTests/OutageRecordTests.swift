@@ -129,6 +129,23 @@ struct OutageRecordTests {
     }
 
     @Test(
+        "a power cut is measured again if the clock is set forward after the election",
+        arguments: [(2, "40.0 s"), (28_800, "8 h 0 min"), (900_000_000, "40.0 s")])
+    func clockIsSetLate(jump: Int, length: String) throws {
+        let old = serving()
+        let saved = try #require(old.server.peer.historyToSave(at: old.now))
+        var rig = restart(from: saved, at: saved.lastUpdate.date + .seconds(40))
+        let first = try #require(rig.server.peer.outagePage(at: rig.now).records.first)
+        let date = rig.server.peer.wallClock.date(at: rig.now)
+        rig.take(.wallClock(since1970: date + .seconds(jump)))
+        let records = rig.server.peer.outagePage(at: rig.now).records
+        let sinceBoot = first.outage.length - .seconds(40)
+        #expect(records.map { ($0.outage.length - sinceBoot).inWords } == [length])
+        #expect(rig.server.peer.historyToSave(at: rig.now)?.records == records)
+        #expect(records.first?.supersedes(first) == (length != "40.0 s"))
+    }
+
+    @Test(
         "a peer keeps its records across a restart, unless they are another cluster's",
         arguments: [0, 1_000] as [UInt64])
     func owner(difference: UInt64) throws {
@@ -143,19 +160,62 @@ struct OutageRecordTests {
         #expect(rig.server.peer.outages.log.records.first == (difference == 0 ? record : nil))
     }
 
+    private func record(_ number: Int, _ cause: Outage.Cause, endingAt seconds: Int) -> OutageRecord
+    {
+        var outage = Outage(
+            .init(cause, on: NodeID(1)), id: LeaderTime(Term(5), sequence: UInt64(number)))
+        outage.length = .seconds(2)
+        return OutageRecord(
+            outage, endDate: Self.date + .seconds(seconds), term: Term(5), leader: NodeID(1))
+    }
+
+    @Test("a clock that is behind does not add a failure to an old record")
+    func foldingWithUnsetClock() {
+        var log = OutageLog()
+        for day in 1...8 { log.append(record(day, .failed, endingAt: day * 86_400)) }
+        let new = record(9, .failed, endingAt: 0)
+        #expect(log.folding(new) == new)
+    }
+
+    @Test("a power cut of all peers is not added to the failures before it")
+    func foldingPowerCut() {
+        var log = OutageLog()
+        for number in 1...8 { log.append(record(number, .silent, endingAt: 10 * number)) }
+        var new = record(9, .silent, endingAt: 90)
+        new.outage.wereAllPeersDown = true
+        #expect(log.folding(new) == new)
+    }
+
+    @Test("sequence numbers that jump back and forth do not make a statement older")
+    func erraticLeader() {
+        let now = Instant.zero
+        var tracker = OutageTracker(of: NodeID(1), at: now)
+        for sequence in [0, 1 << 52, 0] as [UInt64] {
+            let time = LeaderTime(Term(5), sequence: sequence)
+            tracker.merge(Availability(nil, from: NodeID(2), at: time), at: now)
+        }
+        #expect(tracker.availability(at: now).age == .zero)
+    }
+
+    @Test(
+        "a leader that is lost during an outage is blamed only if it has missed a heartbeat",
+        arguments: [(15, false), (400, true)])
+    func lostDuringOutage(silence: Int, isBlamed: Bool) {
+        var tracker = OutageTracker(of: NodeID(1), at: .zero)
+        let outage = record(1, .failed, endingAt: 0).outage
+        let time = LeaderTime(Term(6), sequence: 0)
+        tracker.merge(Availability(outage, from: NodeID(2), at: time), at: .zero)
+        let now = Instant.zero + .milliseconds(silence)
+        let result = tracker.outageWithoutLeader(endedBy: .timeout, Timing(), at: now)
+        #expect(result.laterFailure == (isBlamed ? .init(.silent, on: NodeID(2)) : nil))
+    }
+
     @Test("a crash loop does not push out earlier outages, and its time adds up")
     func crashLoop() {
         var log = OutageLog()
         for number in 0...1_000 {
-            var outage = Outage(
-                .init(number == 0 ? .silent : .failed, on: NodeID(1)),
-                id: LeaderTime(Term(5), sequence: UInt64(number)))
-            outage.length = .seconds(2)
-            log.append(
-                log.folding(
-                    OutageRecord(
-                        outage, endDate: Self.date + .seconds(10 * number), term: Term(5),
-                        leader: NodeID(1))))
+            let cause: Outage.Cause = number == 0 ? .silent : .failed
+            log.append(log.folding(record(number, cause, endingAt: 10 * number)))
         }
         #expect(log.records.count == 9 && log.records[0].outage.reason.cause == .silent)
         #expect(log.records.map(\.outage.length).reduce(.zero, +) == .seconds(2_002))

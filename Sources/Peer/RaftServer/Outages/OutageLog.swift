@@ -30,7 +30,7 @@ struct OutageLog: Hashable, Sendable {
         let similar = records.filter { $0.outage.reason.cause == outage.reason.cause }
         let recent = similar.count { new.startDate - $0.endDate < .seconds(3_600) }
         guard var last = similar.last, last.repeats > 0 || recent >= Self.failuresBeforeFolding,
-            new.endDate - last.endDate < Self.longestTimeBetweenRepeats,
+            (.zero..<Self.longestTimeBetweenRepeats).contains(new.endDate - last.endDate),
             outage.mayBeFolded, last.outage.mayBeFolded
         else { return new }
         last.timeBetweenRepeats += max(.zero, new.startDate - last.endDate)
@@ -50,6 +50,6 @@ struct OutageLog: Hashable, Sendable {
 
 extension Outage {
     fileprivate var mayBeFolded: Bool {
-        !reason.cause.isByOperator && bound != .unknown && !lackedMajority
+        !reason.cause.isByOperator && bound != .unknown && !lackedMajority && !wereAllPeersDown
     }
 }

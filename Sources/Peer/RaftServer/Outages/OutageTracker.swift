@@ -19,6 +19,8 @@ struct OutageTracker: Hashable, Sendable {
     private var updateTime: Instant
     /// When this leader's last outage ended, before which the next one cannot begin.
     private var upSince = Instant.zero
+    /// The last period in which this leader took no step, as when its machine was frozen.
+    private var lastStall: Range<Instant>?
     /// When this peer was last seen to have neither a leader nor a majority.
     var lastTimeWithoutMajority: Instant?
 
@@ -53,7 +55,7 @@ struct OutageTracker: Hashable, Sendable {
             // A peer that was frozen reads old heartbeats, which the leader's clock gives away.
             // If the last heartbeat is 60 s old, one sent 0.1 s later is at least 59.8 s old.
             // The factor allows for clocks that run at different rates.
-            merged.age = max(other.age, own.age - (other.time - own.time) * 2)
+            merged.age = max(other.age, own.age - max(.zero, other.time - own.time) * 2)
         }
         if other.time == own.time, own.isFromLastWill { merged.outage = own.outage }
         merged.wereAllPeersDown = own.wereAllPeersDown && other.wereAllPeersDown
@@ -85,6 +87,8 @@ struct OutageTracker: Hashable, Sendable {
             let outage = outageWithoutLeader(endedBy: node.cause, node.timing, at: now)
             let start = LeaderTime(node.durable.term, sequence: 0)
             replace(with: Availability(outage, from: node.id, at: start), at: now)
+        } else if now - updateTime > node.timing.heartbeatInterval * 2 {
+            lastStall = updateTime..<now
         }
         renewStatement(of: node, at: now)
     }
@@ -107,11 +111,14 @@ struct OutageTracker: Hashable, Sendable {
         guard !isHandOver, outage.reason.cause != .idle else { return outage }
 
         let loss = Outage.Reason(election == .refused ? .died : .silent, on: last.leader)
+        // A second candidate can replace a new leader before its first heartbeat has arrived.
+        let isReplaced =
+            election == .deposed || (loss.cause == .silent && last.age < timing.heartbeatInterval)
         if last.wereAllPeersDown {
             outage.wereAllPeersDown = true
         } else if outage.reason == .init(.silent, on: last.leader) {
             outage.reason = loss
-        } else if election != .deposed, !last.hasAnnouncedDeparture, !last.isFromLastWill {
+        } else if !isReplaced, !last.hasAnnouncedDeparture, !last.isFromLastWill {
             // The lost leader may have started the service before it could say so.
             outage.markLength(as: .atMost)
             outage.laterFailure = outage.laterFailure ?? loss
@@ -138,6 +145,13 @@ struct OutageTracker: Hashable, Sendable {
             if !isUp, cause.isPlanned || cause == .ended { return }
             renewStatement(of: node, at: now)
             var outage = Outage(reason, id: time, bound: latest.outage?.bound)
+            var start = start
+            if cause == .lease, let stall = lastStall, start < stall.upperBound {
+                // The service may have stood still too, long before its lease ran out.
+                outage.reason.cause = .silent
+                outage.markLength(as: .atMost)
+                start = min(start, stall.lowerBound)
+            }
             outage.length = now - max(start, upSince)
             outage.isFromFailedCheck = isFromFailedCheck
             latest.outage = outage

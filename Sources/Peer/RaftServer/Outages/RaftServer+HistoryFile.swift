@@ -12,6 +12,35 @@ struct HistoryFileState: Hashable, Sendable {
     /// How often the file learns that the service is still up, which bounds a total power cut.
     fileprivate static let stampInterval = Duration.seconds(30)
     fileprivate static let shortestSaveInterval = Duration.milliseconds(700)
+    /// A wall clock that shows a longer power cut is probably wrong.
+    fileprivate static let longestPowerCut = Duration.seconds(365 * 86_400)
+
+    /// Lengthens the record of the power cut before this start, if the clock has missed some of it.
+    ///
+    /// Suppose that the power is off from 01:00 to 09:00. A machine without a hardware clock goes on
+    /// from 01:00, and the new leader records 40 s. When the time is set, the end of that record
+    /// moves to 09:00, whereas the file still says that the outage began at 01:00.
+    func correctingPowerCut(_ record: OutageRecord) -> OutageRecord {
+        guard let saved = restored?.lastUpdate, record.outage.wereAllPeersDown,
+            record.outage.bound == .atMost
+        else { return record }
+        let last = saved.availability
+        let savedID = last.outage?.id ?? last.time
+        // Another peer may have saved its file a little later, and so have named the outage.
+        let delay = record.outage.id - savedID
+        guard savedID.term == record.outage.id.term, (.zero...Self.stampInterval * 2) ~= delay
+        else { return record }
+
+        let start = saved.date - last.age - (last.outage?.length ?? .zero) + delay
+        // A hardware clock counts whole seconds, so a small difference must not change a record.
+        guard (.seconds(3)..<Self.longestPowerCut) ~= record.startDate - start else {
+            return record
+        }
+        var corrected = record
+        corrected.startDate = .milliseconds(start.milliseconds)
+        corrected.outage.length = record.endDate - corrected.startDate
+        return corrected
+    }
 }
 
 extension RaftServer {
@@ -26,7 +55,7 @@ extension RaftServer {
         guard let saved = outages.file.restored?.lastUpdate else { return }
         let elapsed = date - saved.date
         let isPlausible =
-            elapsed >= .zero && elapsed < .seconds(365 * 86_400)
+            elapsed >= .zero && elapsed < HistoryFileState.longestPowerCut
             && saved.date >= WallClockReading.startOf2026
         outages.tracker.restore(saved.availability, after: isPlausible ? elapsed : nil, at: now)
     }
@@ -74,6 +103,6 @@ extension RaftServer {
         }
         return SavedHistory(
             owner: owner, lastUpdate: AvailabilityUpdate(last, date: wallClock.date(at: now)),
-            records: outages.log.records)
+            records: outages.records)
     }
 }

@@ -19,6 +19,9 @@ struct OutageHistory: Hashable, Sendable {
         file = HistoryFileState(owner: saved?.owner, restored: saved)
         for record in saved?.records ?? [] { log.append(record) }
     }
+
+    /// The finished outages, as this peer reports and saves them.
+    var records: [OutageRecord] { log.records.map(file.correctingPowerCut) }
 }
 
 /// What the service's clients get from this peer's run.
@@ -115,7 +118,7 @@ extension RaftServer {
     func outagePage(at now: Instant) -> OutagePage {
         let last = outages.tracker.availability(at: now)
         var page = OutagePage(date: wallClock.date(at: now), time: last.time)
-        page.records = outages.log.records.reversed()
+        page.records = outages.records.reversed()
         page.clusterID = node.record?.clusterID
         page.awaitsFirstCheck = node.isLeader && outages.awaitsFirstCheck
         var current = last.outage
@@ -125,8 +128,9 @@ extension RaftServer {
             current = nil
         }
         if let current, current.reason.cause != .idle {
-            page.current = OutageRecord(
+            let record = OutageRecord(
                 current, endDate: page.date, term: last.time.term, leader: last.leader)
+            page.current = outages.file.correctingPowerCut(record)
         }
         return page
     }

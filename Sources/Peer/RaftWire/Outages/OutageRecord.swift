@@ -44,7 +44,9 @@ package struct OutageRecord: Hashable, Sendable {
     }
 
     /// Returns whether this record says more than another one of the same outage.
-    package func supersedes(_ other: Self) -> Bool { (term, repeats) > (other.term, other.repeats) }
+    package func supersedes(_ other: Self) -> Bool {
+        (term, repeats, outage.length) > (other.term, other.repeats, other.outage.length)
+    }
 
     /// Converts the dates to a clock that is ahead by `offset`.
     ///

@@ -14,17 +14,31 @@ extension SimulatedCluster {
         }
     }
 
+    /// Lets a machine's wall clock fall behind, as it does without power and a hardware clock.
+    mutating func delayWallClock(of index: Int, by lag: Duration) {
+        peers[index].wallClockLag = lag
+    }
+
+    /// Lets all wall clocks catch up, as when the machines reach a time server.
+    mutating func setWallClocks() {
+        for index in peers.indices {
+            peers[index].wallClockLag = .zero
+            handle(.wallClock(since1970: wallClockDate(of: index)), at: index)
+        }
+    }
+
     /// Returns what a machine's wall clock shows, as the time since 1970.
     ///
     /// The clocks are up to a day apart, and drift with the monotonic clocks. They are correct in a
     /// run that changes the members, because a recovery derives its term from the date.
     func wallClockDate(of index: Int) -> Duration {
+        let start = WallClockReading.startOf2026 - peers[index].wallClockLag
         guard settings.hasSkewedClocks, !settings.changesMachines else {
-            return WallClockReading.startOf2026 + .seconds(now.microseconds / 1_000_000)
+            return start + .seconds(now.microseconds / 1_000_000)
         }
         var generator = SeededGenerator(seed: settings.seed ^ UInt64(index + 1) << 48)
         let offset = generator.number(in: 0...86_400_000)
         let elapsed = peers[index].timeBeforeBoot + peers[index].clock.timeSinceBoot(at: now)
-        return WallClockReading.startOf2026 + .milliseconds(offset + elapsed.milliseconds)
+        return start + .milliseconds(offset + elapsed.milliseconds)
     }
 }

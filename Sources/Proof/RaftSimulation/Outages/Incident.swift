@@ -7,10 +7,14 @@ enum Incident: CaseIterable {
     case transfer, drain, restart, reboot
     case crashedService, failingCheck
     case killedDaemon, powerCut, cutCable
+    /// The machine stands still for longer than its lease, and then goes on.
+    case freeze
     /// All followers lose their power.
     case lostMajority
     /// All machines lose their power.
     case blackout
+    /// The same happens to machines without a hardware clock, whose time is set after the election.
+    case blackoutWithoutClocks
 
     /// The cause that the record must name.
     var cause: Outage.Cause {
@@ -22,7 +26,7 @@ enum Incident: CaseIterable {
         case .crashedService: .failed
         case .failingCheck: .check
         case .killedDaemon: .died
-        case .powerCut, .cutCable, .blackout: .silent
+        case .powerCut, .cutCable, .freeze, .blackout, .blackoutWithoutClocks: .silent
         case .lostMajority: .lease
         }
     }
@@ -30,13 +34,15 @@ enum Incident: CaseIterable {
     /// Whether no leader can say when the outage began, so that its length may be an upper bound.
     var silencesLeader: Bool { cause == .died || cause == .silent }
 
+    var isBlackout: Bool { self == .blackout || self == .blackoutWithoutClocks }
+
     func isPossible(with settings: Settings) -> Bool {
         // If one of two peers hands over and exits, the lost majority is a second outage.
         let isFailure = self == .crashedService || self == .failingCheck
         if settings.peers == 2, isFailure, settings.command?.exitPolicy == .exit { return false }
         return switch self {
         case .restart, .reboot: settings.peers != 2
-        case .blackout: true
+        case .freeze, .blackout, .blackoutWithoutClocks: true
         case .crashedService: settings.command?.plan.service != .nothing
         case .failingCheck: settings.command?.plan.check != nil
         case .transfer, .drain, .killedDaemon, .powerCut, .lostMajority: settings.peers > 1

@@ -11,13 +11,23 @@ extension NightOfIncidents {
             run.fetchOutages(from: index).filter { !earlier.contains($0.outage.id) }
         }
         guard run.hasNoViolations else { return }
-        let outages = Set(records.joined().map(\.outage))
-        guard gaps.count == 1, outages.count == 1, let gap = gaps.first, let outage = outages.first
-        else {
+        let outages = records.joined().map(\.outage)
+        // When the clocks are set, each peer corrects its own copy.
+        let count =
+            incident == .blackoutWithoutClocks ? Set(outages.map(\.id)).count : Set(outages).count
+        guard gaps.count == 1, count == 1 else {
             return run.cluster.reportViolation(
-                "\(incident) has caused \(gaps.count) outages and \(outages.count) different records"
-            )
+                "\(incident) has caused \(gaps.count) outages and \(count) different records")
         }
+        for outage in outages where run.hasNoViolations {
+            verify(outage, among: records, of: incident, on: host)
+        }
+    }
+
+    private mutating func verify(
+        _ outage: Outage, among records: [[OutageRecord]], of incident: Incident, on host: Int
+    ) {
+        let gap = gaps[0]
         let length = Duration.microseconds(gap.upperBound - gap.lowerBound)
         let problem: String? =
             if !hasTrueCause(outage, incident, on: host) {
@@ -43,7 +53,7 @@ extension NightOfIncidents {
             outage.laterFailure == nil
         else { return false }
         switch incident {
-        case .blackout: return outage.wereAllPeersDown
+        case .blackout, .blackoutWithoutClocks: return outage.wereAllPeersDown
         case .lostMajority:
             // The cause already names the majority. Only a long absence must be called a loss.
             let absence = Duration.microseconds(repairTime - gaps[0].lowerBound)
@@ -65,9 +75,11 @@ extension NightOfIncidents {
         // Only the next check notices that a running service has begun or ceased to work.
         if incident == .failingCheck { shortest -= checkInterval }
         if incident == .failingCheck || hasServiceWarmedUp { longest += checkInterval }
+        // A service that is repaired before the first check of a run counts as up from its start.
+        if incident == .failingCheck, gaps[0].upperBound == repairTime { shortest -= checkInterval }
         switch outage.bound {
         case nil: break
-        case .atMost where incident == .blackout: longest += .seconds(60)
+        case .atMost where incident.isBlackout: longest += .seconds(60)
         case .atMost where incident.silencesLeader: longest += run.settings.timing.heartbeatInterval
         case .atMost where outage.wereAllPeersDown: break
         case .atMost, .atLeast, .unknown: return false

@@ -13,7 +13,7 @@ struct NightOfIncidents {
     private(set) var gaps: [Range<TrueTime>] = []
     private(set) var repairTime = TrueTime.zero
     private var downSince: TrueTime?
-    private var unpluggedMachine: Int?
+    private var unreachableMachine: Int?
 
     init(_ settings: Settings) {
         run = SimulatedOperator(settings)
@@ -26,7 +26,8 @@ struct NightOfIncidents {
         let possible = Incident.allCases.filter { $0.isPossible(with: settings) }
         for _ in 0..<4 {
             let incident = run.generator.pick(possible)
-            if settings.peers > 2, incident.silencesLeader, run.generator.oneIn(3) {
+            let allowsAbsence = incident.silencesLeader && incident != .blackoutWithoutClocks
+            if settings.peers > 2, allowsAbsence, run.generator.oneIn(3) {
                 verifyAfterLongAbsence(incident)
             } else {
                 verify(incident)
@@ -46,6 +47,7 @@ struct NightOfIncidents {
         watch(for: .milliseconds(run.generator.number(in: 6_000...15_000)))
         repair(host)
         awaitService()
+        if incident == .blackoutWithoutClocks { run.cluster.setWallClocks() }
         verifyRecord(of: incident, on: host, ignoring: Set(earlier.map(\.outage.id)))
     }
 
@@ -85,8 +87,15 @@ struct NightOfIncidents {
         case .powerCut: run.cluster.powerOff(host)
         case .lostMajority: for index in followers { run.cluster.powerOff(index) }
         case .blackout: for index in run.peers.indices { run.cluster.powerOff(index) }
+        case .blackoutWithoutClocks:
+            for index in run.peers.indices { run.cluster.powerOff(index) }
+            watch(for: .seconds(100))
+            for index in run.peers.indices {
+                run.cluster.delayWallClock(of: index, by: .seconds(100))
+            }
+        case .freeze: freeze(host)
         case .cutCable:
-            unpluggedMachine = host
+            unreachableMachine = host
             for index in followers {
                 run.cluster.network[host, index].cutUntil = .never
                 run.cluster.network[index, host].cutUntil = .never
@@ -101,6 +110,18 @@ struct NightOfIncidents {
         run.cluster.setDefect(slowStart, at: host)
     }
 
+    private mutating func freeze(_ host: Int) {
+        let duration = run.settings.longestTimeout * run.generator.number(in: 10...20) / 10
+        unreachableMachine = host
+        run.cluster.suspendDaemon(host, for: duration)
+        _ = run.cluster.suspendGuard(of: host, for: duration)
+        run.cluster.suspendShellProcess(of: host, for: duration)
+        // The service is stopped as soon as the machine wakes, so that moment does not count.
+        watch(for: .microseconds(duration))
+        watch(for: .seconds(1)) { !$0.hasWorkingService(host) }
+        unreachableMachine = nil
+    }
+
     private mutating func shutDown(_ index: Int) {
         run.cluster.handle(.systemStateChanged(.stopping), at: index)
         run.cluster.handle(.signal(.terminate), at: index)
@@ -110,7 +131,7 @@ struct NightOfIncidents {
 
     private mutating func repair(_ host: Int) {
         repairTime = run.now
-        unpluggedMachine = nil
+        unreachableMachine = nil
         run.cluster.network.endAllLinkCuts()
         if run.peers[host].defect == .failsCheck { run.cluster.setDefect(nil, at: host) }
         if run.peers[host].node.isDrained { run.cluster.sendQuery(.undrain, to: host) }
@@ -134,7 +155,7 @@ struct NightOfIncidents {
     ) {
         let end = run.now + duration.microseconds
         while run.hasNoViolations, run.now < end, !isDone(run.cluster) {
-            if let machine = run.cluster.servingMachine, machine != unpluggedMachine {
+            if let machine = run.cluster.servingMachine, machine != unreachableMachine {
                 if let start = downSince.take() { gaps.append(start..<run.now) }
             } else if downSince == nil {
                 downSince = run.now

@@ -26,6 +26,9 @@ struct SimulatedPeer: Sendable {
     /// How far the wall clock had advanced when `clock` started, because it runs on without power.
     var timeBeforeBoot = Duration.zero
 
+    /// How much time the wall clock has missed, until it is set.
+    var wallClockLag = Duration.zero
+
     var disk: SimulatedDisk
 
     /// The `cluster.json` that is currently on the machine.
