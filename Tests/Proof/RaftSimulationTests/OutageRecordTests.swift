@@ -33,6 +33,15 @@ struct OutageRecordTests {
         #expect(night.run.cluster.violations == [])
     }
 
+    @Test(
+        "a record that was corrected stays the same, as does the cause of a kill right after a save",
+        arguments: [28_200_068, 28_200_075] as [UInt64])
+    func afterClocksAreSet(seed: UInt64) {
+        var night = NightOfIncidents(.withIncidents(peers: 2, seed: seed))
+        night.verifyRandomIncidents()
+        #expect(night.run.cluster.violations == [])
+    }
+
     @Test("a freeze that the leader survives counts from its last sign of life", arguments: [1, 2])
     func survivedFreeze(peers: Int) {
         var night = NightOfIncidents(settings(for: .nothing, peers: peers))

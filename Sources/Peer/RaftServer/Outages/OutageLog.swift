@@ -11,10 +11,6 @@ struct OutageLog: Hashable, Sendable {
 
     private(set) var records: [OutageRecord] = []
 
-    func isNew(_ record: OutageRecord) -> Bool {
-        records.last { $0.outage.id == record.outage.id }.map(record.supersedes) ?? true
-    }
-
     /// Adds a record, which replaces any other of the same outage.
     mutating func append(_ record: OutageRecord) {
         records.removeAll { $0.outage.id == record.outage.id }

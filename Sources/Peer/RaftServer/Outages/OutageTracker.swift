@@ -57,7 +57,14 @@ struct OutageTracker: Hashable, Sendable {
             // The factor allows for clocks that run at different rates.
             merged.age = max(other.age, own.age - max(.zero, other.time - own.time) * 2)
         }
-        if other.time == own.time, own.isFromLastWill { merged.outage = own.outage }
+        // A killed leader may have saved a later statement, which knows nothing of its death.
+        let hasDied = [own, other].contains {
+            $0.isFromLastWill && $0.time.term == merged.time.term
+        }
+        if hasDied, merged.outageIfLeaderIsLost.reason.cause == .silent {
+            merged.outage = merged.outageIfLeaderIsLost
+            merged.outage?.reason.cause = .died
+        }
         merged.wereAllPeersDown = own.wereAllPeersDown && other.wereAllPeersDown
         replace(with: merged, at: now)
     }

@@ -32,8 +32,8 @@ struct HistoryFileState: Hashable, Sendable {
         else { return record }
 
         let start = saved.date - last.age - (last.outage?.length ?? .zero) + delay
-        // A hardware clock counts whole seconds, so a small difference must not change a record.
-        guard (.seconds(3)..<Self.longestPowerCut) ~= record.startDate - start else {
+        let missed = record.startDate - start
+        guard (OutageRecord.smallestCorrection..<Self.longestPowerCut) ~= missed else {
             return record
         }
         var corrected = record

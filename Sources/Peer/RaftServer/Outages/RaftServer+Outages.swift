@@ -83,7 +83,8 @@ extension RaftServer {
     }
 
     mutating func keepRecord(_ record: OutageRecord) {
-        guard outages.log.isNew(record) else { return }
+        let known = outages.log.records.last { $0.outage.id == record.outage.id }
+        if let known, !record.supersedes(outages.file.correctingPowerCut(known)) { return }
         outages.log.append(addingAddresses(to: record))
         outages.file.hasUnsavedChange = true
     }

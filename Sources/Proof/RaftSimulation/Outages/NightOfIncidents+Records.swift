@@ -28,6 +28,8 @@ extension NightOfIncidents {
         _ outage: Outage, among records: [[OutageRecord]], of incident: Incident, on host: Int
     ) {
         let gap = gaps[0]
+        // A frozen peer reads the record late, which is why `raftctl` shows the median of the dates.
+        let punctual = records.indices.filter { incident != .freeze || $0 != host }
         let length = Duration.microseconds(gap.upperBound - gap.lowerBound)
         let problem: String? =
             if !hasTrueCause(outage, incident, on: host) {
@@ -36,7 +38,7 @@ extension NightOfIncidents {
                 "has the wrong length"
             } else if records.count(where: { !$0.isEmpty }) < run.quorum {
                 "has reached only a minority"
-            } else if !haveTrueDates(records, endingAt: gap.upperBound) {
+            } else if !haveTrueDates(records, on: punctual, endingAt: gap.upperBound) {
                 "has the wrong date"
             } else {
                 nil
@@ -87,11 +89,13 @@ extension NightOfIncidents {
         return (shortest...longest).contains(outage.length)
     }
 
-    /// Returns whether each peer has dated its record by its own wall clock.
-    private func haveTrueDates(_ records: [[OutageRecord]], endingAt end: TrueTime) -> Bool {
+    /// Returns whether each of these peers has dated its record by its own wall clock.
+    private func haveTrueDates(_ records: [[OutageRecord]], on peers: [Int], endingAt end: TrueTime)
+        -> Bool
+    {
         // A peer does not correct a date for a clock that is within a second of its own.
         let margin = checkInterval + .milliseconds(1_200)
-        return records.indices.allSatisfy { index in
+        return peers.allSatisfy { index in
             let date = run.cluster.wallClockDate(of: index) - .microseconds(run.now - end)
             return records[index].allSatisfy {
                 (date - margin...date + margin).contains($0.endDate)
