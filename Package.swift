@@ -188,8 +188,8 @@ let package = Package(
         tests(of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
         tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
         tests(
-            of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftPOSIX", "RaftPeer", "RaftTesting",
-            "RaftVerdict", "RaftWire"),
+            of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftJSON", "RaftPOSIX", "RaftPeer",
+            "RaftTesting", "RaftVerdict", "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
         tests(
             of: "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX",

@@ -78,6 +78,9 @@ package enum Base64 {
     /// If `isPortable` is true, no vector instructions are used.
     static func decode(_ text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
         guard text.count.isMultiple(of: 4) else { return nil }
+        // With a capacity of 0, the initializer below would write to the empty array that all
+        // threads share.
+        guard !text.isEmpty else { return [] }
         var end = text.count
         while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }
         // The array can start uninitialized, because the vector code and the loop below write every

@@ -81,7 +81,8 @@ package struct TextBuffer: Sendable {
     private mutating func grow() { buffer += Self.uninitializedBytes(count: count) }
 
     private static func uninitializedBytes(count: Int) -> [UInt8] {
-        unsafe [UInt8](unsafeUninitializedCapacity: count) { _, filled in filled = count }
+        assert(count > 0, "all threads share the empty array")
+        return unsafe [UInt8](unsafeUninitializedCapacity: count) { _, filled in filled = count }
     }
 }
 

@@ -41,6 +41,7 @@ extension UDPSocket {
     private borrowing func attemptToReceive(
         maximumBytes: Int
     ) -> Result<Datagram?, ErrorNumber> {
+        assert(maximumBytes > 0, "all threads share the empty array")
         var length = -1
         var number = ErrorNumber.interrupted
         var source: SocketAddress?
