@@ -167,6 +167,14 @@ struct FindingTests {
         #expect(view.verdict.passesCheck == (count < 2))
     }
 
+    @Test("a follower that has forgotten its failure is no successor while the leader knows of it")
+    func forgottenFailure() throws {
+        var health = ServiceHealth()
+        health.recentlyFailedPeers = [NodeID(2)]
+        let view = try servingView { $0[0].command?.reportedHealth = health }
+        #expect(view.serviceSuccessors.map(\.id) == [NodeID(3)])
+    }
+
     @Test(
         "a follower that cannot reach any other peer is reported in a single finding, and is not ready"
     )

@@ -75,9 +75,13 @@ extension ClusterView {
 
     /// The electable followers that appear able to take over the service.
     package var serviceSuccessors: [StateReport] {
-        successors.filter { peer in
+        // After `--on-exit exit`, the leader knows of a failure before the restarted peer does.
+        let failedPeers = leaderReport?.command?.health.recentlyFailedPeers ?? []
+        return successors.filter { peer in
             guard let command = peer.command else { return !peer.lacksCommand }
-            return command.health.takeover == .ready
+            let hasForgottenFailure =
+                failedPeers.contains(peer.id) && command.health.failedRuns == 0
+            return command.health.takeover == .ready && !hasForgottenFailure
                 && command.addresses == leaderReport?.command?.addresses
         }
     }
