@@ -128,6 +128,9 @@ extension RaftNode {
         return Successors(of: own, followers: followers, in: membership, timing)
     }
 
+    /// When this peer was elected, or `nil` if it is not the leader.
+    package var electionTime: Instant? { role.leader?.electionTime }
+
     /// Returns whether this leader has just been elected, and some follower has not replied yet.
     ///
     /// That follower may turn out to be the fittest successor.

@@ -126,6 +126,7 @@ extension RaftServer {
         }
         step.log(.handingOverToPreferredPeer(succession, at: node))
         lifecycle = .yielding(to: succession.successor)
+        if !node.mustHandOver { recordFailback(to: succession.successor) }
         switch succession.reason {
         case .drained: recordHandOver(.drained)
         case .deaf: recordHandOver(.network)
@@ -161,7 +162,10 @@ extension RaftServer {
         let isPreempting =
             settings.isPreempting && !isPaused && !reloadState.isServiceOutdated
             && now >= nextPreemption
-        return node.preferredSuccession(at: now, isPreempting: isPreempting)
+        guard let succession = node.preferredSuccession(at: now, isPreempting: isPreempting),
+            node.mustHandOver || !postponesFailback(to: succession.successor, at: now)
+        else { return nil }
+        return succession
     }
 
     package func canHandOver(at now: Instant) -> Bool {

@@ -107,7 +107,7 @@ extension RaftServer {
                 at: step.now)
             step.log(rollback.map(LogLine.init))
             guard !handleDiskRollback(&step) else { return nil }
-            adoptRecentRuns(from: message)
+            adoptRecentRuns(from: message, at: step.now)
             receiveAvailability(update, with: message, from: from, sequence: sequence, at: step.now)
             // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {

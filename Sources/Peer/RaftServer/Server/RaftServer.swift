@@ -80,6 +80,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// The earliest time at which this leader hands over to a peer with a higher priority.
     var nextPreemption = Instant.zero
+    var failbackBackoffs: [NodeID: FailbackBackoff] = [:]
 
     /// Why this leader has last planned a hand-over.
     var handOverCause = Outage.Cause.steppedDown

@@ -51,7 +51,7 @@ extension RaftServer {
     }
 
     /// Adopts what the current leader says about the recent runs.
-    mutating func adoptRecentRuns(from message: Message) {
+    mutating func adoptRecentRuns(from message: Message, at now: Instant) {
         // A witness without a service may lead for a moment, and has to pass the value on.
         guard node.host.recentRuns != nil || lacksCommand else { return }
         let runs: RecentRuns? =
@@ -70,6 +70,7 @@ extension RaftServer {
             }
         guard let runs else { return }
         node.report(.recentRuns(runs))
+        updateFailbackBackoffs(from: runs, at: now)
         if case .appendEntries(let request) = message {
             failedTrials.update(runs, from: request.leader, in: request.term, on: node.id)
         }

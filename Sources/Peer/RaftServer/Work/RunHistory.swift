@@ -81,7 +81,10 @@ package struct RunHistory: Hashable, Sendable {
     /// retried.
     package static let backoffRange = Duration.milliseconds(100)...Duration.seconds(10)
 
-    private static let preemptionDelayRange = Duration.seconds(10)...Duration.seconds(1_000)
+    static let preemptionDelayRange = Duration.seconds(10)...Duration.seconds(1_000)
+
+    /// How long a run must last to reset the delays that earlier failures have caused.
+    static let healthyRunLength = probationRange.upperBound
 
     /// How long a streak of failures is remembered after it was last extended.
     private static let streakLifetime = Duration.seconds(60)
@@ -241,7 +244,7 @@ extension RunHistory {
 
     /// Resets the failure streak and the backoff if the work has run for at least a minute.
     private mutating func resetIfHealthy(afterRunOf length: Duration) {
-        if length >= Self.probationRange.upperBound {
+        if length >= Self.healthyRunLength {
             streakLength = 0
             resetBackoff()
         }

@@ -127,11 +127,10 @@ extension LeaderCommand {
 }
 
 extension ServiceServer {
-    /// Returns how much longer this peer must wait before it may take over from a leader with a
-    /// lower priority.
+    /// Returns how much longer this peer holds back a failback, to itself or to another peer.
     ///
-    /// The result is zero unless the service has recently failed here, or keeps losing its lease.
+    /// The result is zero unless the service has recently failed, or keeps losing its lease.
     package func remainingPreemptionDelay(at now: Instant) -> Duration {
-        max(.zero, (command?.history.unpreferredUntil ?? .zero) - now)
+        max(now, command?.history.unpreferredUntil ?? .zero, peer.failbackBackoffEnd) - now
     }
 }

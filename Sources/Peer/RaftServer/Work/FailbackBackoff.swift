@@ -1,0 +1,39 @@
+internal import Raft
+
+/// Makes a leader wait longer after each failback to one peer that has ended with a failure.
+///
+/// A preferred peer normally delays its own return, in its `RunHistory`. Under `--on-exit exit` it
+/// forgets that delay with each failure, so the peer that hands over to it has to remember.
+/// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s.
+struct FailbackBackoff: Hashable, Sendable {
+    /// The earliest time of the next failback.
+    private(set) var end = Instant.zero
+
+    private var nextDelay = RunHistory.preemptionDelayRange.lowerBound
+
+    /// Whether no failure has been counted since the last failback.
+    private var awaitsOutcome = false
+
+    /// Since when the service is known to work on the preferred peer.
+    private var workingSince: Instant?
+
+    mutating func recordFailback() {
+        awaitsOutcome = true
+        workingSince = nil
+    }
+
+    /// Records what another leader says about the recent runs on the preferred `peer`.
+    mutating func update(_ runs: RecentRuns, on peer: NodeID, at now: Instant) {
+        if runs == RecentRuns(lastWorkingPeer: peer) {
+            let since = workingSince ?? now
+            workingSince = since
+            if now - since >= RunHistory.healthyRunLength { self = FailbackBackoff() }
+            return
+        }
+        workingSince = nil
+        guard awaitsOutcome, runs.failedPeers.contains(peer) else { return }
+        awaitsOutcome = false
+        end = now + nextDelay + RaftNode.preemptionDelay
+        nextDelay = min(nextDelay * 2, RunHistory.preemptionDelayRange.upperBound)
+    }
+}
