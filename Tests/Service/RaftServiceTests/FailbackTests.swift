@@ -20,7 +20,7 @@ struct FailbackTests {
         return rig
     }
 
-    /// Lets peer 1 lead until it gives way, and returns how many whole tens of seconds that took.
+    /// Lets peer 1 lead until it gives way, and returns the seconds, rounded to a multiple of ten.
     private func awaitFailback(_ rig: inout Rig) -> Int {
         let before = rig.messages(of: "givesWay").count
         var seconds = 0

@@ -175,6 +175,19 @@ struct FindingTests {
         #expect(view.serviceSuccessors.map(\.id) == [NodeID(3)])
     }
 
+    @Test("a follower that was repaired is a successor, although the leader knows of its failure")
+    func repairedFailure() throws {
+        var leader = ServiceHealth()
+        leader.recentlyFailedPeers = [NodeID(2)]
+        var repaired = ServiceHealth()
+        repaired.failedRuns = 1
+        let view = try servingView {
+            $0[0].command?.reportedHealth = leader
+            $0[1].command?.reportedHealth = repaired
+        }
+        #expect(view.serviceSuccessors.map(\.id) == [NodeID(2), NodeID(3)])
+    }
+
     @Test(
         "a follower that cannot reach any other peer is reported in a single finding, and is not ready"
     )

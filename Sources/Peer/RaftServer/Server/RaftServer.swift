@@ -78,8 +78,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// This limits how often such hand-overs happen.
     var nextFitnessHandOver = Instant.zero
 
-    /// The earliest time at which this leader hands over to a peer with a higher priority.
+    /// The time until which a client has asked this leader not to hand over for priority.
     var nextPreemption = Instant.zero
+
+    /// The delay before the next failback, for each peer that has had one under `--on-exit exit`.
     var failbackBackoffs: [NodeID: FailbackBackoff] = [:]
 
     /// Why this leader has last planned a hand-over.

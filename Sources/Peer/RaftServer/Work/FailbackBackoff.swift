@@ -4,7 +4,8 @@ internal import Raft
 ///
 /// A preferred peer normally delays its own return, in its `RunHistory`. Under `--on-exit exit` it
 /// forgets that delay with each failure, so the peer that hands over to it has to remember.
-/// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s.
+/// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s. Instead, peer 1
+/// waits 40 s, 50 s, 70 s and so on, until the service has worked on peer 2 for a minute.
 struct FailbackBackoff: Hashable, Sendable {
     /// The earliest time of the next failback.
     private(set) var end = Instant.zero

@@ -34,6 +34,7 @@ extension RaftServer {
             now - electionTime < RunHistory.healthyRunLength,
             let failedPeers = node.host.recentRuns?.failedPeers
         else { return false }
+        // A proven run empties the list, and a failed one adds this leader at its end.
         return failedPeers.contains(peer) && failedPeers.last != node.id
     }
 }
