@@ -87,6 +87,13 @@ def restore(host, file):
     host.type("chown {owner} {path} && chmod {mode} {path}".format(**file))
 
 
+def outages(host):
+    """The term, the reason and the length of each finished outage that ended with an election."""
+    tenures = json.loads(host.type("raftctl history --json"))
+    return [[one["term"], one["reason"], one["noServiceBeforeMilliseconds"]]
+            for one in tenures if "noServiceBeforeMilliseconds" in one and not one.get("stillDown")]
+
+
 def record(site):
     first, second, _ = site.hosts
     first.write(UNIT, DOUBTFUL_UNIT)
@@ -94,9 +101,11 @@ def record(site):
     wait(lambda: first.read(f"{DATA}/disproved-doubts"), "db1 saves the disproved doubt")
     invitation = site.invitation()
     join(second, invitation)
+    first.type("systemctl restart raftd@web && raftctl --timeout 30s wait")
+    recorded = wait(lambda: outages(first), "the restart has a record")
     for host in (second, first):
         host.type("systemctl stop raftd@web")
-    sample = {"init": list(files(first)), "join": list(files(second)), "invitation": invitation}
+    sample = {"init": list(files(first)), "join": list(files(second)), "invitation": invitation, "outages": recorded}
     site.path.write_text(json.dumps(sample, indent=1) + "\n")
 
 
@@ -125,6 +134,12 @@ def its_machines_start_with_their_store(site):
             restore(host, file)
         host.type("systemctl daemon-reload && systemctl enable --now raftd@web")
     check(site.hosts[1].type("raftctl --timeout 30s get a").strip() == "1", "the store has its key")
+
+
+def its_history_is_kept(site):
+    """The samples since 0.9.1 have a file `history`."""
+    for outage in site.sample().get("outages", []):
+        check(outage in outages(site.hosts[0]), f"{outage} is not in {outages(site.hosts[0])}")
 
 
 def its_remembered_addresses_replace_the_name_server(site):
@@ -216,7 +231,7 @@ def it_shrinks_and_is_undone(site):
         host.type("systemctl is-active app", status=0 if host is first else 3)
 
 
-STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store,
+STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store, its_history_is_kept,
          its_remembered_addresses_replace_the_name_server, its_invitation_is_accepted,
          its_unit_and_address_move, its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
          a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
