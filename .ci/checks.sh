@@ -55,9 +55,11 @@ modules_of() { (cd Sources && find "$@" -mindepth 1 -maxdepth 1 -printf '%f\n' |
 
 # A reader that stops early can kill its writer, and with `pipefail` the script. No linter finds that.
 shell_lint() {
-    local all found
+    local all standalone found
     mapfile -t all < <(git ls-files --cached --others --exclude-standard -- "*.sh" .ci/run .ci/check-test-list)
-    shellcheck "${all[@]}"
+    # The parts of run-cluster.sh share its variables, so they are checked together with it.
+    mapfile -t standalone < <(printf '%s\n' "${all[@]}" | grep -v ^Sources/Programs/run-cluster/)
+    shellcheck --external-sources --check-sourced "${standalone[@]}"
     found=$(grep -nE '\| *(head|grep -[[:alpha:]]*[qm])\b' "${all[@]}" || true)
     [[ -z $found ]] || fail "$(printf 'a pipe whose reader stops early:\n%s' "$found")"
 }

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -17,6 +18,13 @@ def check(condition, words):
     """Fails with these words unless the condition holds."""
     if not condition:
         raise AssertionError(words)
+
+
+def copy_script(directory):
+    """Copies run-cluster.sh and its parts into a directory that stands for a checkout."""
+    top, parts = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../.."), "Sources/Programs/run-cluster"
+    shutil.copy(os.path.join(top, "run-cluster.sh"), directory)
+    shutil.copytree(os.path.join(top, parts), os.path.join(directory, parts))
 
 
 def free_ports(count, kind=socket.SOCK_STREAM):

@@ -29,7 +29,7 @@ class Checkout:
     def __init__(self, directory):
         self.directory = Path(directory)
         self.prefix = self.directory / "prefix"
-        for folder in (".packaging", "Sources/Manual.docc"):
+        for folder in (".packaging", "Sources/Manual.docc", "Sources/Programs/run-cluster"):
             shutil.copytree(TOP / folder, self.directory / folder)
         for name in ("run-cluster.sh", "LICENSE"):
             shutil.copy(TOP / name, self.directory)

@@ -19,7 +19,7 @@ TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 import samples  # noqa: E402, RUF100
-from cluster import check, free_ports, wait  # noqa: E402, RUF100
+from cluster import check, copy_script, free_ports, wait  # noqa: E402, RUF100
 
 
 class Clone:
@@ -33,7 +33,7 @@ class Clone:
             (self.directory / name).touch()
         for program in programs:
             shutil.copy(program, self.directory / ".build/debug")
-        shutil.copy(TOP / "run-cluster.sh", self.directory)
+        copy_script(self.directory)
         ports = iter(free_ports(3, socket.SOCK_DGRAM))
         configuration = re.sub(r":700\d", lambda _: f":{next(ports)}", (TOP / "cluster.json").read_text())
         (self.directory / "cluster.json").write_text(configuration)

@@ -23,7 +23,7 @@ TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 import samples  # noqa: E402, RUF100
-from cluster import check, free_ports, wait  # noqa: E402, RUF100
+from cluster import check, copy_script, free_ports, wait  # noqa: E402, RUF100
 
 # The findings of `raftctl check` that a wrong file causes. A busy machine may cause others.
 CONFIGURATION_FAULTS = {
@@ -56,7 +56,7 @@ class Checkout:
         (self.directory / "Package.swift").touch()
         for program in programs:
             shutil.copy(program, self.programs)
-        shutil.copy(TOP / "run-cluster.sh", self.directory)
+        copy_script(self.directory)
         self.file = self.directory / "cluster.json"
         self.peers = [{"address": f"127.0.0.1:{port}", "id": id} for id, port in enumerate(five_free_ports(), 1)]
         self.write()
@@ -360,6 +360,15 @@ def another_shell_hands_over_to_bash_or_asks_for_it(checkout):
         check(f"needs bash 4.4 or later, but found {version}" in refusal, refusal)
 
 
+def a_link_to_the_script_finds_its_parts_and_a_copy_says_that_they_are_missing(checkout):
+    elsewhere = checkout.directory / "elsewhere"
+    elsewhere.mkdir()
+    (elsewhere / "link").symlink_to("../run-cluster.sh")
+    check(checkout.run("./link", "stop", directory=elsewhere) == "No cluster is running.\n", "the link works")
+    refusal = checkout.run(shutil.copy(checkout.directory / "run-cluster.sh", elsewhere), status=69)
+    check("Sources/Programs/run-cluster is missing" in refusal, refusal)
+
+
 def a_missing_program_is_named_before_anything_happens(checkout):
     path = checkout.directory / "path"
     path.mkdir()
@@ -474,7 +483,8 @@ esac
     swift.chmod(0o755)
     # The script builds before it counts the peers, so no cluster has to be started.
     checkout.write(2)
-    for name, count in (("main.swift", 1), ("README.md", 1), ("Manual.docc/page.png", 1), ("page.html", 2)):
+    for name, count in (("main.swift", 1), ("README.md", 1), ("Manual.docc/page.png", 1),
+                        ("Programs/run-cluster/logs.sh", 1), ("page.html", 2)):
         source = checkout.directory / "Sources" / name
         source.parent.mkdir(exist_ok=True)
         source.touch()
@@ -502,6 +512,7 @@ def main():
                  stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file,
                  another_user_changes_nothing_and_is_told_why,
                  another_shell_hands_over_to_bash_or_asks_for_it,
+                 a_link_to_the_script_finds_its_parts_and_a_copy_says_that_they_are_missing,
                  a_missing_program_is_named_before_anything_happens,
                  the_script_can_be_traced,
                  a_new_start_forgets_the_outages_of_the_last_run,

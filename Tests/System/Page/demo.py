@@ -25,17 +25,14 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
 from browser import Browser, find_browser
-from cluster import IDS, check, free_ports, wait
-
-TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+from cluster import IDS, check, copy_script, free_ports, wait
 
 
 def copy(directory, raftd, raftctl):
     """Copies the script and its programs into a directory."""
-    shutil.copy(os.path.join(TOP, "run-cluster.sh"), directory)
+    copy_script(directory)
     programs = os.path.join(directory, ".build/release")
     os.makedirs(programs)
-    os.makedirs(os.path.join(directory, "Sources"))
     with open(os.path.join(directory, "Package.swift"), "w", encoding="ascii"):
         pass
     for program in (raftd, raftctl):

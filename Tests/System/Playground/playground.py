@@ -16,7 +16,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
-from cluster import check  # noqa: E402, RUF100
+from cluster import check, copy_script  # noqa: E402, RUF100
 
 
 class Playground:
@@ -32,7 +32,7 @@ class Playground:
         for name in ("Sources", "tmp", ".build/release"):
             (self.clone / name).mkdir(parents=True)
         (self.clone / "Package.swift").touch()
-        shutil.copy(TOP / "run-cluster.sh", self.clone)
+        copy_script(self.clone)
         for program in ("raftd", "raftctl", "raftplay"):
             shutil.copy(Path(programs) / program, self.clone / ".build/release")
         self.command = [self.clone / "run-cluster.sh", "play", *([] if default_port else ["--port", "0"]), *arguments]

@@ -1,0 +1,75 @@
+# shellcheck shell=bash
+# The commands demo and play.
+
+# The process that serves the web page for `demo --page`.
+page_pid=''
+
+# Runs round `$1` of the demo. Sends the signal `$2`, which is KILL or STOP, to the leader at a
+# random moment between two heartbeats. Then reports the election, and brings the old leader back.
+fail_over() {
+    local old=$leader pid action='kill -9' cause gap
+    if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
+    pid=$(pid_of "$old") || fail 1 "peer $old has exited unexpectedly; see $script logs"
+    print_line "${bold}$1.$reset $action peer $old, the leader of term $term (process $pid)"
+    sleep "0.$((RANDOM % 900 + 100))"
+    kill "-$2" "$pid"
+    await_leader --timeout 15s --term-after "$term" --not "$old" ||
+        fail 1 "no new leader after 15 s; see $script logs"
+    ask_raftctl election
+    { read -r leader term && read -r cause && read -r gap; } <<<"$answer"
+    print_line "   $cause"
+    print_line "   no leader for $green$gap$reset, then the others agree: peer $leader leads term $term"
+    await_service
+    if ((${#service[@]} > 0)); then print_line "   peer $leader has started the service$service_status_text"; fi
+    if [[ $2 == STOP ]]; then kill -CONT "$pid"; else start_peers "$old"; fi
+    await_agreement
+    if [[ $leader == "$old" ]]; then
+        print_line "   peer $old is back and leads again"
+    else
+        print_line "   peer $old is back and follows peer $leader"
+    fi
+}
+
+# Serves the live page until the script exits, and prints its URL.
+serve_page() {
+    local url
+    exec 8< <(exec "$bin/raftctl" run-cluster page --config "$run_dir/running.json" \
+        --listen 127.0.0.1:0 </dev/null 9>&-)
+    page_pid=$!
+    read -r -t 10 -u 8 url || fail 1 "the page cannot be served"
+    print_line "${bold}Open $url$reset and watch."
+}
+
+# Waits for Enter on a terminal, and otherwise for one second.
+await_viewer() {
+    if [[ -t 0 ]]; then
+        read -rp "Press Enter to $1. "
+    else
+        sleep 1
+    fi
+}
+
+demo() {
+    local round=0 signal
+    start_cluster "$1" --demo
+    print_line "Peer $leader leads term $term of a cluster of $size."
+    print_line "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$reset"
+    if is_one_of --page "${options[@]}"; then
+        serve_page
+        await_viewer "kill the leader"
+    fi
+    for signal in KILL KILL KILL STOP; do
+        round=$((round + 1))
+        if [[ -n $page_pid ]] && ((round > 1)); then sleep 3; fi
+        fail_over "$round" "$signal"
+    done
+    print_line "${bold}Killed three leaders and froze one; the others elected a new one each time.$reset"
+    if [[ -n $page_pid ]]; then await_viewer "stop"; fi
+}
+
+# Replaces this script with raftplay, which starts its own peers and stops them when it ends.
+play() {
+    programs+=(raftplay)
+    build
+    exec "$bin/raftplay" --peers "${1:-5}" --lessons "$checkout/lessons" "${options[@]}"
+}
