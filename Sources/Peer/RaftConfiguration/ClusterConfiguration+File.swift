@@ -143,32 +143,28 @@ extension ClusterConfiguration {
 extension Timing {
     /// Reads the heartbeat interval, the election timeouts and the `probing` setting from a cluster
     /// file.
-    ///
-    /// The shortest election timeout must be at least twice the heartbeat interval. The longest
-    /// must be at least 1.5 times the shortest, and at most 5 s. That maximum implies upper limits
-    /// for the other two values, which are enforced too.
     init(_ file: ConfigurationValue) throws(ConfigurationError) {
-        let longestLimit = UInt64(Self.longestTimeout.milliseconds)
-        let shortestLimit = longestLimit * 2 / 3
-        let heartbeat = try file["heartbeatMilliseconds", default: .number("100")]
-            .wholeNumber(
-                in: 100...shortestLimit / 2,
-                expecting: "a whole number of milliseconds from 100 to \(shortestLimit / 2)")
+        let shortestLimit = UInt64(Self.longestMinimumTimeout.milliseconds)
+        let heartbeat = try file["heartbeatMilliseconds", default: .number("100")].milliseconds(
+            in: 100...shortestLimit / 2,
+            ifTooShort: "a leader may send at most ten heartbeats a second, as in MIT's Raft lab",
+            ifTooLong: "two heartbeat intervals must fit into the shortest election timeout")
         let timeouts = file[
             "electionTimeoutMilliseconds", default: .list([.number("300"), .number("600")])]
         let expected = "[shortest, longest], two whole numbers of milliseconds"
         let bounds = try timeouts.list(expecting: expected)
         guard bounds.count == 2 else { throw timeouts.invalidValueError(expecting: expected) }
-        let shortest = try bounds[0].wholeNumber(
+        let shortest = try bounds[0].milliseconds(
             in: heartbeat * 2...shortestLimit,
-            expecting:
-                "a whole number of milliseconds from \(heartbeat * 2) (twice the heartbeat) to "
-                + "\(shortestLimit)")
-        let least = (shortest * 3 + 1) / 2
-        let longest = try bounds[1].wholeNumber(
-            in: least...longestLimit,
-            expecting: "a whole number of milliseconds from \(least) (1.5 times the shortest "
-                + "timeout) to \(longestLimit)")
+            ifTooShort: "with less than two heartbeat intervals of \(heartbeat) ms, one late "
+                + "heartbeat could start an election",
+            ifTooLong: "a restarted peer relies on no lease being longer than that")
+        let least = Self.narrowestElectionTimeout(from: .milliseconds(shortest)).upperBound
+        let longest = try bounds[1].milliseconds(
+            in: UInt64(least.milliseconds)...UInt64(Self.longestTimeout.milliseconds),
+            ifTooShort: "with less than 4/3 of the shortest timeout, peers would often time out "
+                + "together and split the vote",
+            ifTooLong: "a failed leader has to be replaced within 5 s")
         self.init(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),

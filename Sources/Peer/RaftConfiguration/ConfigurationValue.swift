@@ -56,16 +56,24 @@ struct ConfigurationValue {
 }
 
 extension ConfigurationValue {
-    func wholeNumber(
-        in range: ClosedRange<UInt64>, expecting expected: String? = nil
-    ) throws(ConfigurationError) -> UInt64 {
-        guard case .number(let spelling) = value, let number = UInt64(spelling),
-            range.contains(number)
-        else {
-            let lowest = range.lowerBound
-            let highest = range.upperBound
+    func wholeNumber(in range: ClosedRange<UInt64>) throws(ConfigurationError) -> UInt64 {
+        guard let number = value?.number, range.contains(number) else {
             throw invalidScalarError(
-                expecting: expected ?? "a whole number from \(lowest) to \(highest)")
+                expecting: "a whole number from \(range.lowerBound) to \(range.upperBound)")
+        }
+        return number
+    }
+
+    /// Parses a time in milliseconds, whose error explains the limit that the value has crossed.
+    func milliseconds(in range: ClosedRange<UInt64>, ifTooShort: String, ifTooLong: String)
+        throws(ConfigurationError) -> UInt64
+    {
+        let expected =
+            "a whole number of milliseconds from \(range.lowerBound) to \(range.upperBound)"
+        guard let number = value?.number else { throw invalidScalarError(expecting: expected) }
+        guard range.contains(number) else {
+            let reason = number < range.lowerBound ? ifTooShort : ifTooLong
+            throw invalidValueError(expecting: expected, found: "\(foundDescription); \(reason)")
         }
         return number
     }

@@ -193,10 +193,18 @@ extension Timing {
     /// The longest election timeout that may be configured.
     public static let longestTimeout = Duration.seconds(5)
 
-    /// The largest value that may be configured for the minimum election timeout, which is two
-    /// thirds of ``longestTimeout``.
-    package static let longestMinimumTimeout = Duration.milliseconds(
-        longestTimeout.milliseconds * 2 / 3)
+    /// The largest value that may be configured for the minimum election timeout.
+    ///
+    /// It must never grow. A peer without a saved timeout, of this release or an earlier one,
+    /// assumes that it has made no longer promise (see `LeasePromise`).
+    package static let longestMinimumTimeout = Duration.milliseconds(3_333)
+
+    /// Returns the narrowest range of election timeouts that may be configured.
+    ///
+    /// An example is 300 to 400 ms, which many solutions of MIT's Raft lab use.
+    package static func narrowestElectionTimeout(from shortest: Duration) -> ClosedRange<Duration> {
+        shortest ... .milliseconds((shortest.milliseconds * 4 + 2) / 3)
+    }
 
     /// Returns whether a leader with the given round-trip time can renew its lease in time.
     ///
@@ -216,8 +224,7 @@ extension Timing {
     public func electionTimeout(forRoundTrip roundTrip: Duration) -> ClosedRange<Duration>? {
         let wanted = ((heartbeatInterval + roundTrip) * 3 + leaseNotice).milliseconds
         let longest = Self.longestTimeout.milliseconds
-        // The maximum election timeout must be at least 1.5 times the minimum.
-        let shortest = min((wanted + 9) / 10, longest * 2 / 3 / 10) * 10
+        let shortest = min((wanted + 9) / 10, Self.longestMinimumTimeout.milliseconds / 10) * 10
         let timeout = Duration.milliseconds(shortest) ... .milliseconds(min(2 * shortest, longest))
         var timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: timeout)
         // A service gets more time to stop under a longer lease.

@@ -37,7 +37,14 @@ package enum JSONValue: Hashable, Sendable {
     package var text: String? { if case .string(let text) = self { text } else { nil } }
 
     /// The value as an unsigned integer, or `nil` if it is not an integer that fits in `UInt64`.
-    package var number: UInt64? { if case .number(let text) = self { UInt64(text) } else { nil } }
+    ///
+    /// Many programs write the integer 100 as `100.0`, so a fraction of zeros is allowed.
+    package var number: UInt64? {
+        guard case .number(let text) = self else { return nil }
+        let whole = text.prefix { $0 != "." }
+        let fraction = text.dropFirst(whole.count + 1)
+        return fraction.allSatisfy { $0 == "0" } ? UInt64(whole) : nil
+    }
 }
 
 extension JSONValue: CustomStringConvertible {

@@ -1,3 +1,4 @@
+import Raft
 import RaftConfiguration
 import Testing
 
@@ -105,10 +106,12 @@ struct InvalidConfigurationTests {
         arguments: [
             InvalidConfiguration(
                 "heartbeatMilliseconds", "99",
-                "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found 99"),
+                "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found 99; a leader "
+                    + "may send at most ten heartbeats a second, as in MIT's Raft lab"),
             InvalidConfiguration(
                 "heartbeatMilliseconds", "1667",
-                "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found 1667"),
+                "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found 1667; two "
+                    + "heartbeat intervals must fit into the shortest election timeout"),
             InvalidConfiguration(
                 "heartbeatMilliseconds", "\"100\"",
                 "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found \"100\"; leave out the quotation marks"
@@ -118,8 +121,9 @@ struct InvalidConfigurationTests {
                 "heartbeatMilliseconds: expected \(milliseconds) from 100 to 1666, found 100.5"),
             InvalidConfiguration(
                 "heartbeatMilliseconds", "151",
-                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 302 (twice the "
-                    + "heartbeat) to 3333, found 300 (the default)"),
+                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 302 to 3333, found "
+                    + "300 (the default); with less than two heartbeat intervals of 151 ms, one late "
+                    + "heartbeat could start an election"),
             InvalidConfiguration(
                 "electionTimeoutMilliseconds", "300",
                 "electionTimeoutMilliseconds: expected [shortest, longest], two whole numbers of "
@@ -134,26 +138,40 @@ struct InvalidConfigurationTests {
                     + "milliseconds, found [300, 600, 900]"),
             InvalidConfiguration(
                 "electionTimeoutMilliseconds", "[199,600]",
-                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 200 (twice the "
-                    + "heartbeat) to 3333, found 199"),
+                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 200 to 3333, found "
+                    + "199; with less than two heartbeat intervals of 100 ms, one late heartbeat "
+                    + "could start an election"),
             InvalidConfiguration(
                 "electionTimeoutMilliseconds", "[3334,5000]",
-                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 200 (twice the "
-                    + "heartbeat) to 3333, found 3334"),
+                "electionTimeoutMilliseconds[0]: expected \(milliseconds) from 200 to 3333, found "
+                    + "3334; a restarted peer relies on no lease being longer than that"),
             InvalidConfiguration(
-                "electionTimeoutMilliseconds", "[301,451]",
-                "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 452 (1.5 times the "
-                    + "shortest timeout) to 5000, found 451"),
+                "electionTimeoutMilliseconds", "[301,401]",
+                "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 402 to 5000, found "
+                    + "401; with less than 4/3 of the shortest timeout, peers would often time out "
+                    + "together and split the vote"),
             InvalidConfiguration(
                 "electionTimeoutMilliseconds", "[300,5001]",
-                "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 450 (1.5 times the "
-                    + "shortest timeout) to 5000, found 5001"),
+                "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 400 to 5000, found "
+                    + "5001; a failed leader has to be replaced within 5 s"),
             InvalidConfiguration("probing", "1", "probing: expected true or false, found 1"),
             InvalidConfiguration(
                 "probing", "\"true\"",
                 "probing: expected true or false, found \"true\"; leave out the quotation marks"),
         ])
     func timing(_ invalid: InvalidConfiguration) { check(invalid) }
+
+    @Test("the lab's timeouts of 300 to 400 ms are accepted, also if each number has a point")
+    func labTimeouts() throws {
+        let json = """
+            {"cluster": "demo", "heartbeatMilliseconds": 100.0,
+             "electionTimeoutMilliseconds": [300.0, 400.00],
+             "peers": [{"id": 1.0, "address": "a:1", "priority": 2.0}]}
+            """
+        let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
+        #expect(file.timing == Timing(electionTimeout: .milliseconds(300) ... .milliseconds(400)))
+        #expect(file.peers.map(\.id) == [NodeID(1)] && file.peers[0].priority == 2)
+    }
 
     @Test(
         "an invalid list of peers is rejected",

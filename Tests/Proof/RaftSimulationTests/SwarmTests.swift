@@ -67,6 +67,16 @@ struct SwarmTests {
         #expect(cluster.statistics[.badVerdicts] > 0)
     }
 
+    @Test("some seeds have the narrowest range of timeouts, also with distant peers")
+    func narrowTimeouts() {
+        let narrow = (UInt64(0)..<200).map { Settings.swarmTest(peers: 5, seed: $0) }.filter {
+            let timeout = $0.timing.electionTimeout
+            return timeout.upperBound < timeout.lowerBound * 7 / 5
+        }
+        #expect(narrow.contains { $0.timing.electionTimeout.upperBound == .milliseconds(400) })
+        #expect(narrow.contains { $0.longestRoundTrip > 100_000 })
+    }
+
     @Test("two simulations with the same seed produce the same trace")
     func sameSeedSameHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 4).run()

@@ -87,4 +87,13 @@ struct ParserTests {
         #expect(["a", "b", "c", "d"].map { value[$0]?.number } == [nil, 2, nil, nil])
         #expect(value["a"]?["a"] == nil)
     }
+
+    @Test("a whole number may have a point, and is never rounded")
+    func wholeNumbers() {
+        let spellings = ["7.00", "9007199254740993.0", "7.01", "7.0e1", "-7.0"]
+        #expect(
+            spellings.map { JSONValue.number($0).number } == [
+                7, 9_007_199_254_740_993, nil, nil, nil,
+            ])
+    }
 }

@@ -56,6 +56,7 @@ extension Settings {
         // background.
         if logGenerator.oneIn(3) { settings.appliedBytesPerIteration = 15 }
         if logGenerator.oneIn(8) { settings.useElectionTimeout(Timing.recommendedTimeout) }
+        if logGenerator.oneIn(4) { settings.useNarrowestElectionTimeout() }
         return settings
     }
 
@@ -150,6 +151,15 @@ extension Settings {
     /// Applies the timing that `raftctl init` would derive from this minimum election timeout.
     package mutating func useElectionTimeout(_ timeout: Duration) {
         timing = Timing(shortestTimeout: timeout)
+    }
+
+    /// Lowers the maximum election timeout as far as `cluster.json` allows.
+    mutating func useNarrowestElectionTimeout() {
+        timing = Timing(
+            heartbeatInterval: timing.heartbeatInterval,
+            electionTimeout: Timing.narrowestElectionTimeout(
+                from: timing.electionTimeout.lowerBound),
+            isProbing: timing.isProbing)
     }
 
     /// Returns the settings for a run with random membership changes.

@@ -174,7 +174,8 @@ extension RealProcesses {
                 ),
                 (
                     #"{"cluster": "demo", "heartbeatMilliseconds": 50, "peers": []}"#,
-                    "heartbeatMilliseconds: expected a whole number of milliseconds from 100 to 1666, found 50"
+                    "heartbeatMilliseconds: expected a whole number of milliseconds from 100 to 1666, found 50; "
+                        + "a leader may send at most ten heartbeats a second, as in MIT's Raft lab"
                 ),
                 (
                     #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7001"}]}"#,
