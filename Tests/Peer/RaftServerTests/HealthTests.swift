@@ -62,6 +62,37 @@ struct HealthTests {
         #expect(rig.messages(of: "leaderless").count == before)
     }
 
+    @Test(
+        "if a majority answers but elects nobody, the log names the missing vote",
+        arguments: [
+            (true, "this one gets no vote from peer 3; see raftctl state"),
+            (
+                false,
+                "this one may not vote, because its disk was empty or rolled back; it waits for peer 2"
+            ),
+        ])
+    func missingVote(mayVote: Bool, explanation: String) {
+        var rig = Rig(
+            restoring: DurableState(
+                term: Term(4), vote: nil, votingRights: mayVote ? .unlimited : nil))
+        rig.run(for: .milliseconds(10_900)) { rig in
+            for sent in rig.sent where sent.to == 3 {
+                let reply: Message =
+                    mayVote
+                    ? .requestVoteReply(.init(term: Term(4), isGranted: false, isPreVote: true))
+                    : .probeReply(
+                        .init(term: Term(4), isLeader: false, isEmpty: false, lastLog: .zero))
+                rig.hear(reply, from: 3, sequence: sent.sequence)
+            }
+            rig.hear(.probe(Probe(term: Term(4))), from: 3)
+        }
+        #expect(
+            rig.messages(of: "leaderless") == [
+                "there has been no leader for 10 s: 2 of 3 peers answer, this one included; "
+                    + explanation
+            ])
+    }
+
     @Test("a witness or a drained peer that has no leader logs why it does not start an election")
     func unwilling() {
         let witness = ClusterFile.Peer(

@@ -9,6 +9,19 @@ extension RaftNode {
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
         return isDrained ? ("is drained", "start the others, or use raftctl undrain \(id)") : nil
     }
+
+    /// Why this peer wins no election although a majority answers, as far as it can tell.
+    fileprivate var missingVotesExplanation: String {
+        if let abstention {
+            let wait = awaitedPeers.isEmpty ? "" : "; it waits for \(awaitedPeers.asPeers)"
+            return "this one may not vote, because \(abstention)\(wait)"
+        }
+        // A refusal does not carry its reason.
+        let votes =
+            peersRefusingPreVote.isEmpty
+            ? "too few votes" : "no vote from \(peersRefusingPreVote.asPeers)"
+        return "this one gets \(votes); see raftctl state"
+    }
 }
 
 extension LogLine {
@@ -134,7 +147,7 @@ extension LogLine {
         } else {
             let status =
                 answering < node.membership.quorum
-                ? "a majority of \(node.membership.quorum) is needed" : "an election is under way"
+                ? "a majority of \(node.membership.quorum) is needed" : node.missingVotesExplanation
             outcome = "\(answering) of \(peers) peers answer, this one included; " + status
         }
         return LogLine(

@@ -19,8 +19,9 @@ internal import RaftWire
 /// 2. `processDatagram` checks the signature (`authenticateDatagram`), decodes the message, and
 ///    checks the sender's address (`verifySender`), settings (`checkPeerConfiguration`) and
 ///    membership (`admitMessage`).
-/// 3. `deliverOrBatchMessage` calls `stepNode`, where the Raft node grants the vote. The node
-///    returns a `DurableChange` with the term and the vote, and a reply.
+/// 3. `deliverOrBatchMessage` calls `stepNode`. In the Raft node, `dispatch` adopts term 5, and
+///    `handleRequestVote` grants the vote. The node returns a `DurableChange` with the term and the
+///    vote, and a reply.
 /// 4. `runNodeStep` adds the change to the step with `ServerStep.save`. `sendMessage` encodes and
 ///    signs the reply, and `enqueueDatagram` puts it among the step's actions.
 /// 5. The event loop gives the step's output to `GroupCommit`, which holds the actions back because

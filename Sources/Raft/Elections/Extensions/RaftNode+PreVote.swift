@@ -108,6 +108,9 @@ extension RaftNode {
         }
     }
 
+    /// The peers that have refused this peer's current pre-vote.
+    package var peersRefusingPreVote: [NodeID] { role.follower?.preVote?.refused.sorted() ?? [] }
+
     /// Starts the election only after `delay`, in place of the next round of requests.
     private mutating func delayElectionIfPreVoteWon(by delay: Duration, _ step: inout Step) {
         guard let preVote = role.follower?.preVote, !preVote.isDelayed,
