@@ -60,9 +60,12 @@ package struct ClusterView: Hashable, Sendable {
     /// The options that select this cluster on the client's machine, such as `--cluster web`.
     package var selectingOptions: [String] = []
 
-    /// The path of `run-cluster.sh` if that script manages the peers, so that error messages can
-    /// suggest its commands.
+    /// The path of `run-cluster.sh` if that script has started the peers, so that error messages
+    /// can suggest its commands.
     package var script: String?
+
+    /// The path of `run-cluster.sh` if that script could start the peers of the client's file.
+    package var launchScript: String?
 
     /// Whether the client's machine has a peer of this cluster, but not the IP address that the
     /// cluster file lists for that peer.
@@ -180,7 +183,7 @@ extension ClusterView {
         }
         self.init(
             cluster: file.cluster, peers: peers, fileName: file.fileName,
-            selectingOptions: file.selectingOptions)
+            selectingOptions: file.selectingOptions, script: file.script)
     }
 }
 

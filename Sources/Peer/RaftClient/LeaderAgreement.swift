@@ -23,7 +23,7 @@ package enum LeaderAgreement: Hashable, Sendable {
     ///
     /// The value is the number that did.
     case tooFewReplies(Int)
-    /// None of the members that replied knows a leader.
+    /// None of the members that replied knows a leader, other than one that it has given up on.
     case noLeaderKnown
     /// A majority names a leader, but that leader did not reply.
     case leaderSilent(LeaderAndTerm)
@@ -51,11 +51,11 @@ extension ClusterView {
         let quorum = members.count / 2 + 1
         guard reports.count >= quorum else { return .tooFewReplies(reports.count) }
         if let conflict = multipleLeadersInOneTerm { return conflict }
-        let named = reports.compactMap(\.leaderAndTerm)
         if let agreed = reports.agreedLeader(quorum: quorum) {
             let count = reports.count { $0.leaderAndTerm == agreed && !$0.hasGivenUpOnLeader }
             return .leader(agreed, peers: count)
         }
+        let named = reports.filter { !$0.hasGivenUpOnLeader }.compactMap(\.leaderAndTerm)
         guard !named.isEmpty else { return .noLeaderKnown }
         let majority = named.first { candidate in named.count { $0 == candidate } >= quorum }
         guard let majority else {

@@ -28,7 +28,7 @@ extension PeerQuery {
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
             mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName,
-            selectingOptions: configuration.selectingOptions)
+            selectingOptions: configuration.selectingOptions, script: configuration.script)
     }
 
     /// How long the client waits for a silent peer before it believes other peers' reports that the

@@ -73,6 +73,9 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The list is empty if `raftctl` would choose this file anyway.
     package var selectingOptions: [String] = []
 
+    /// The path of `run-cluster.sh` if that script has started this cluster, for use in advice.
+    package var script: String?
+
     /// The peers that the cluster file itself lists, without any that were added later.
     package var listedPeers: ArraySlice<Peer> { peers.dropLast(addedCount) }
 

@@ -69,6 +69,11 @@ package struct Verdict: Sendable {
         worstFinding(among: Finding.Code.electionFailures + [.twoHistories]) == nil
     }
 
+    /// Whether there is no leader, but the peers seem able to elect one.
+    package var advisesWaitingForElection: Bool {
+        worstFinding(among: [.noLeader]) != nil && view.electionObstacle == nil
+    }
+
     /// Whether the cluster has neither a fault nor an outage.
     ///
     /// This decides the exit status of `raftctl check` and the value of the metric `raft_healthy`.

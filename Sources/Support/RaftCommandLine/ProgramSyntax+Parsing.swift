@@ -118,7 +118,7 @@ extension ProgramSyntax {
     private func resolveCommand(_ name: String?) throws(UsageError) -> CommandSyntax? {
         guard let name else { return nil }
         if let command = command(named: name) { return command }
-        let meant = suggestedCommands[name] ?? name
+        let meant = suggestedCommands[name.lowercased()] ?? name
         let hint = meant.didYouMeanHint(from: commands.map(\.name)) ?? "; \(commandList)"
         throw UsageError("there is no command \(name.printable)\(hint)")
     }

@@ -39,6 +39,7 @@ struct CommandLineTests {
         arguments: [
             ([], "a command is missing; \(list)", usage),
             (["stat"], "there is no command stat; did you mean state?", usage),
+            (["GetState"], "there is no command GetState; did you mean state?", usage),
             (["status"], "there is no command status; did you mean state?", usage),
             (["a\nb"], "there is no command a\\nb; \(list)", usage),
             (["help", "me"], "there is no command me; \(list)", usage),

@@ -262,6 +262,43 @@ struct CommandTests {
     }
 
     @Test(
+        "a command that finds no leader has the peers check their paths before it advises waiting",
+        arguments: ["wait", "leader"])
+    func splitNetwork(command: String) throws {
+        try withPeers { peers in
+            peers.change {
+                $0.leader = nil
+                $0.onQuery = { state, _, query in
+                    guard query == .paths else { return }
+                    state.editReport = { report in
+                        report.silentMembers = (1...3).map { NodeID($0) }.filter { $0 != report.id }
+                    }
+                }
+            }
+            let error = #expect(throws: CommandError.self) {
+                try Raftctl.runCommand([command, "--config", peers.path, "--timeout", "2s"])
+            }
+            #expect(error?.description.contains("too few peers reach each other") == true)
+        }
+    }
+
+    @Test(
+        "if a short --timeout without a unit runs out, the error says that it meant milliseconds",
+        arguments: [("5", true), ("5ms", false), ("500", false), ("5 --json", false)])
+    func bareTimeout(value: String, isExplained: Bool) throws {
+        try withPeers { peers in
+            peers.change { $0.silent = [1, 2, 3] }
+            let words = "wait --config \(peers.path) --timeout \(value)"
+            let error = #expect(throws: CommandError.self) {
+                try Raftctl.runCommand(words.split(separator: " ").map(String.init))
+            }
+            let hint = "(--timeout 5 means 5 milliseconds; for seconds, write 5s)"
+            #expect(error?.description.hasSuffix(hint) == isExplained)
+            #expect(error?.description.contains("means") == isExplained && error?.status == .no)
+        }
+    }
+
+    @Test(
         "without --timeout, raftctl transfer keeps waiting while the old leader's service is stopping"
     )
     func longEnd() throws {

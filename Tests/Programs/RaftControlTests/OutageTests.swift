@@ -92,6 +92,14 @@ struct OutageTests {
                 """)
     }
 
+    @Test("without an outage, a terminal of 80 columns shows the leaders in one table")
+    func leadersInTerminal() {
+        let lines = table(timeline(page(), leaders: [1, 2, 3]))
+        #expect(lines[0].hasPrefix("SINCE     TERM  LEADER") && lines[0].hasSuffix("WHY"))
+        #expect(lines[1] == "2027-01-15 (UTC)" && lines[2].hasPrefix("07:59:4"))
+        #expect(lines.allSatisfy { 1...80 ~= $0.count })
+    }
+
     @Test("a pipe and JSON have a row for each leader, dated at its election")
     func pipe() {
         let rows = table(night, width: nil).map { $0.split(separator: " ").joined(separator: " ") }

@@ -43,7 +43,8 @@ struct ScriptCommandsTests {
             (three, #""keyFile": "key","#, #""keyFile" has"#),
         ])
     func changing(peers: String, settings: String, start: String) throws {
-        let reason = try file(peers, settings).reasonToStop(file(Self.three).configuration) ?? ""
+        let running = try file(Self.three).configuration
+        let reason = try file(peers, settings).reasonAgainstReload(running) ?? ""
         #expect(reason.split(separator: " ").prefix(2).joined(separator: " ") == start)
     }
 

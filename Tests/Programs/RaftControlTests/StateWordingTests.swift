@@ -35,6 +35,18 @@ struct StateWordingTests {
         lines.joined(separator: "\n").ranges(of: text).count
     }
 
+    @Test("a command of run-cluster.sh is not wrapped, at any width of the terminal")
+    func scriptCommand() throws {
+        var view = try view([.refuses, .refuses, .refuses, .nothing, .nothing])
+        view.script = "./run-cluster.sh"
+        for width in 40...120 {
+            let lines = view.tableLines(plain, width: width)
+            for command in ["./run-cluster.sh restart 1 2 3", "./run-cluster.sh thaw 4 5"] {
+                #expect(lines.contains { $0.contains(command) && $0.count <= width }, "\(lines)")
+            }
+        }
+    }
+
     @Test(
         "each unreachable peer has a short row in the table, and the reason is printed only once",
         arguments: [

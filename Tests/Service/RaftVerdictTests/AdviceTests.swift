@@ -348,7 +348,16 @@ struct AdviceTests {
     func silentPeers() throws {
         let absent = [peer2, peer3]
         try advice(for: .noMajority, absent) { $0.script = "./run" }
-            .gives("bring back peer 2 or peer 3 with ./run thaw ID", silent: [2, 3])
+            .gives("if peers 2 and 3 are frozen, run ./run thaw 2 3", silent: [2, 3])
+        try advice(for: .noMajority, [peer1, peer2, peer3]) {
+            $0.script = "./run"
+            for index in [0, 2] { $0.peers[index].status = .unreachable(.refused) }
+        }.gives("run ./run restart 1 3; if peer 2 is frozen, run ./run thaw 2", silent: [2])
+        try advice(for: .unreachable, [peer3]) { $0.script = "./run" }
+            .gives("if peer 3 is frozen, run ./run thaw 3", silent: [3])
+        for code in [Finding.Code.needsRestart, .otherTiming] {
+            try advice(for: code, [peer3]) { $0.script = "./run" }.gives("run ./run restart 1 2 3")
+        }
         try advice(for: .noMajority, absent) {
             $0.peers[1].status = .unreachable(.unresolved("db2", within: .seconds(1)))
         }.gives("check the name server", silent: [3])

@@ -36,7 +36,8 @@ extension Command {
             context.makeClient(), isForTerminal: context.console.isTerminal)
         try context.write(
             json: verdict.json(unfinishedTests: unfinished) + "\n",
-            lines: checklist.lines.wrapped(to: context.console.width))
+            lines: checklist.lines.wrapped(
+                to: context.console.width, keepingWhole: verdict.scriptCommands))
         return verdict.passesCheck ? .done : .no
     }
 }

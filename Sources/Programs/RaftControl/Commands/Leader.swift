@@ -45,7 +45,7 @@ extension Command {
                 $0.agreement.agreedLeader != nil
             }
             guard let agreedLeader = view.agreement.agreedLeader else {
-                throw CommandError(context.healthSummary(of: view))
+                throw CommandError(try context.healthSummary(of: view, client))
             }
             try context.printLeader(agreedLeader, client)
             return .done
@@ -53,7 +53,7 @@ extension Command {
         if let id = try context.peerID(from: .here, client) { client.designateLocalPeer(id) }
         let (found, view) = try client.leaderPreferringLocalPeer(until: context.deadline)
         guard let leader = found?.leader else {
-            throw CommandError(context.healthSummary(of: view))
+            throw CommandError(try context.healthSummary(of: view, client))
         }
         // Print nothing if a peer on another machine leads, because cron would email any output.
         guard try client.localPeerIndices().contains(where: { view.peers[$0].id == leader }),

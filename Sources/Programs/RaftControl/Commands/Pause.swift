@@ -87,7 +87,7 @@ extension CommandContext {
             .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
         let (found, view) = try client.waitForLeader(until: context.deadline)
         guard let leader = found?.leader else {
-            throw CommandError(context.healthSummary(of: view))
+            throw CommandError(try context.healthSummary(of: view, client))
         }
         let name = view.machines.namesJoinedByAnd([leader])
         guard

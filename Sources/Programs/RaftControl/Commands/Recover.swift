@@ -75,7 +75,7 @@ extension Command {
         guard let agreedLeader else {
             throw CommandError(
                 "the recovery has begun, and needs all remaining peers; run this again when they "
-                    + "answer: \(context.healthSummary(of: view))")
+                    + "answer: \(try context.healthSummary(of: view, client))")
         }
         let machines = MachineNames(client.configuration)
         let subject = remaining.count == 1 ? "the only member is" : "the members are"

@@ -45,7 +45,7 @@ extension Command {
         let (found, view) = try client.waitForLeader(until: context.deadline)
         guard let old = found else {
             throw CommandError(
-                "there is no leader to hand over: \(context.healthSummary(of: view))")
+                "there is no leader to hand over: \(try context.healthSummary(of: view, client))")
         }
         guard old.leader != target else {
             try context.printLeader(old, client, as: "\(old) already")

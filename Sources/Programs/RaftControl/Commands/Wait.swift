@@ -77,7 +77,8 @@ extension Command {
                 let problem =
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
                 let waited = waitLimit.extendedTimeout.inWords
-                throw CommandError("\(problem) \(waited): \(view.verdict)")
+                let verdict = try client.addingPathChecks(to: view).verdict
+                throw CommandError("\(problem) \(waited): \(verdict)")
             }
             if isHere,
                 try !client.askWhetherPeerHasLease(agreedLeader.leader, until: waitLimit.deadline)

@@ -16,16 +16,19 @@ extension LeaderTimeline {
     ) -> [String] {
         if width != nil, !outages.isEmpty {
             var table = outageTable(machines, clock: clock)
+            table.shortenTimestamps()
             table.removeColumns([["TERM"], ["BACK ON"]], toFit: width)
             return table.lines(paint, width: width)
         }
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
         var table = leaderTable(machines, at: now, clock: clock)
+        if width != nil { table.shortenTimestamps() }
         if outages.isEmpty, !hasService || tenures.count == 1 {
             table.removeColumns(["SERVICE GAP"])
             if tenures.allSatisfy({ $0.gap == nil }) {
                 table.removeColumns([["GAP BEFORE"]], toFit: width)
             }
+            table.removeColumns([["LED FOR"]], toFit: width)
         } else if leaderlessSince == nil {
             table.removeColumns([["LED FOR", "GAP BEFORE"]], toFit: width)
         }
@@ -60,17 +63,7 @@ extension LeaderTimeline {
                 ("BEGAN", false), ("DOWN FOR", true), ("BACK ON", false), ("TERM", true),
                 ("WHY", false),
             ],
-            rows: [])
-        // The date gets a line of its own, which leaves room for the cause.
-        var lastDay: Substring?
-        for (since, cells) in rows {
-            let timestamp = clock(since)
-            let day = timestamp.prefix { $0 != "T" }
-            if day != lastDay { table.rows.append([.init("\(day) (UTC)", .faint)]) }
-            lastDay = day
-            table.rows.append(
-                ["\(timestamp.dropFirst(day.count + 1).prefix { $0 != "." })"] + cells)
-        }
+            rows: rows.map { since, cells in ["\(clock(since))"] + cells })
         // Peers share a host when somebody is learning Raft, and only they need the term.
         if !machines.hasSharedHosts { table.removeColumns(["TERM"]) }
         return table
@@ -124,6 +117,25 @@ extension LeaderTimeline.Tenure {
                 (listed.since, [length, isDown ? "-" : name, term, .init(listed.whyWithState)]))
         }
         return rows
+    }
+}
+
+extension Table {
+    /// Leaves only the time of day in the first column, which makes room for the cause.
+    ///
+    /// Each date gets a line of its own.
+    fileprivate mutating func shortenTimestamps() {
+        var shortened: [[Cell]] = []
+        var lastDay: Substring?
+        for row in rows {
+            let timestamp = row[0].text
+            let day = timestamp.prefix { $0 != "T" }
+            if day != lastDay { shortened.append([.init("\(day) (UTC)", .faint)]) }
+            lastDay = day
+            let time = timestamp.dropFirst(day.count + 1).prefix { $0 != "." }
+            shortened.append(["\(time)"] + row.dropFirst())
+        }
+        rows = shortened
     }
 }
 

@@ -5,6 +5,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftStore
 internal import RaftVerdict
 internal import RaftWire
 
@@ -34,6 +35,8 @@ struct CommandContext {
     /// The time at which the command stops waiting for the peers.
     private(set) var deadline: Instant
 
+    private static let defaultTimeout = Duration.milliseconds(500)
+
     init(_ arguments: ParsedArguments, _ console: Console) throws(UsageError) {
         self.arguments = arguments
         self.console = console
@@ -41,7 +44,7 @@ struct CommandContext {
         timeout =
             try arguments.durationValue(
                 .timeout, in: .milliseconds(1) ... .seconds(86_400), unit: .milliseconds)
-            ?? .milliseconds(500)
+            ?? Self.defaultTimeout
         deadline = .now + timeout
     }
 
@@ -84,6 +87,24 @@ struct CommandContext {
         return context.withFreshDeadline
     }
 
+    /// Runs a command, and explains the unit of a number such as `--timeout 5` if that time runs out.
+    func explainingBareTimeout(_ run: () throws -> ExitStatus) throws -> ExitStatus {
+        guard let number = arguments.value(.timeout), Double(number) != nil,
+            timeout < Self.defaultTimeout, !isJSON
+        else { return try run() }
+        let hint = "--timeout \(number) means \(number) milliseconds; for seconds, write \(number)s"
+        do {
+            let status = try run()
+            // These commands show missing replies in their output, instead of throwing an error.
+            let isReport = arguments.command == "state" || arguments.command == "check"
+            if isReport, status != .done, .now >= deadline { console.printNotice(hint) }
+            return status
+        } catch let error where (error is CommandError || error is StoreProblem) && .now >= deadline
+        {
+            throw CommandError("\(error) (\(hint))", status: ExitStatus(error))
+        }
+    }
+
     /// The options that a suggested command needs to act on the same cluster as this one.
     private var selectingOptions: [String] {
         let keyFile = arguments.value(.keyFile).map { [Flag.keyFile.name, $0] } ?? []
@@ -117,6 +138,8 @@ struct CommandContext {
                 : configurationPath
         )
         configuration.selectingOptions = selectingOptions
+        configuration.script = DevelopmentCluster.current?.script(
+            forClusterFile: configuration.fileName)
         return configuration
     }
 
@@ -238,22 +261,18 @@ struct CommandContext {
     /// Returns a one-line summary of the cluster's health, for use in an error message.
     ///
     /// If some peers have not replied, the summary can say how long the command waited for them.
-    func healthSummary(of view: ClusterView) -> String {
-        addingDiagnosticDetails(to: view).verdict.description
+    func healthSummary(of view: ClusterView, _ client: ClusterClient) throws -> String {
+        addingDiagnosticDetails(to: try client.addingPathChecks(to: view)).verdict.description
     }
 
     /// Returns a copy of the view with details that make error messages more helpful.
     ///
     /// One is the command's timeout, so that a message can say how long the command waited.
-    /// Another is the path of `run-cluster.sh`, so that a message can suggest running it. The path is
-    /// added only if that script has started the cluster, or could start it now.
+    /// Another is the path of `run-cluster.sh`, so that a message can suggest starting the peers.
     func addingDiagnosticDetails(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout
-        view.script = DevelopmentCluster.find()?.launchScriptPath(forClusterFile: view.fileName)
-        if view.script == nil, view.isStoppedOnLoopback {
-            view.script = ClusterConfiguration.launchScript(forFile: view.fileName)
-        }
+        view.launchScript = ClusterConfiguration.launchScript(forFile: view.fileName)
         if view.isInstalled, view.reports.isEmpty {
             view.hasLostOwnAddress = SetupPaths(name: view.cluster).hasLostAddress(in: view)
         }
@@ -280,6 +299,19 @@ struct CommandContext {
             json.write(leadership.term.number, "term")
         }
         try write(json: json, lines: [sentence ?? "\(leadership.leader) \(address)"])
+    }
+}
+
+extension ClusterClient {
+    /// Returns a view that shows cut paths, if the given one would lead to the advice to wait.
+    ///
+    /// The peers check their paths only on request. Without that check, a split network looks like
+    /// an election that is about to end.
+    func addingPathChecks(to view: ClusterView) throws -> ClusterView {
+        guard view.verdict.advisesWaitingForElection else { return view }
+        let deadline = Instant.now + .milliseconds(500)
+        let checked = try pollClusterHealth(until: deadline) { _ in true }.view
+        return checked.verdict.worstFinding(among: [.noLeader]) == nil ? view : checked
     }
 }
 

@@ -26,19 +26,20 @@ struct DevelopmentCluster {
     /// It is empty if the checkout is the working directory.
     private let checkoutPrefix: String
 
-    /// Finds the development cluster that is running in the current checkout, or returns `nil` if
-    /// there is none.
+    /// The cluster that the script has started in the current checkout, and has not stopped.
+    static let current = find()
+
+    /// Searches for the `.run` directory of `run-cluster.sh`.
     ///
-    /// The search looks for the `.run` directory of `run-cluster.sh`. It goes up from the working
-    /// directory, and stops at the first directory that has a `cluster.json`. Above the working
-    /// directory, a `.run` is trusted only if it belongs to the current user, because anybody can
-    /// create `/tmp/.run`.
-    static func find() -> DevelopmentCluster? {
+    /// The search goes up from the working directory, and stops at the first directory that has a
+    /// `cluster.json`. Above the working directory, a `.run` is trusted only if it belongs to the
+    /// current user, because anybody can create `/tmp/.run`.
+    private static func find() -> DevelopmentCluster? {
         let depth = FileUtilities.realPath(".").split(separator: "/").count
         for level in 0...depth {
             let cluster = DevelopmentCluster(checkoutPrefix: String(repeating: "../", count: level))
             let isTrusted = level == 0 || FileUtilities.isOwnedByThisUser(cluster.runDirectory)
-            if isTrusted, cluster.hasLivePeer { return cluster }
+            if isTrusted, cluster.hasLivePeer || cluster.awaitsRestart { return cluster }
             if FileUtilities.exists(cluster.editablePath) { return nil }
         }
         return nil
@@ -48,9 +49,8 @@ struct DevelopmentCluster {
     ///
     /// It is `nil` if the script's files have been removed.
     var configurationPath: String? {
-        let link = "\(runDirectory)/running.json"
-        guard FileUtilities.exists(link),
-            let name = FileUtilities.realPath(link).split(separator: "/").last
+        guard FileUtilities.exists(appliedLink),
+            let name = FileUtilities.realPath(appliedLink).split(separator: "/").last
         else { return nil }
         let appliedPath = "\(runDirectory)/\(name)"
         return peersHaveLoadedCheckoutConfig(appliedPath: appliedPath) ? editablePath : appliedPath
@@ -58,12 +58,14 @@ struct DevelopmentCluster {
 
     /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
     /// `nil` otherwise.
-    func launchScriptPath(forClusterFile file: String) -> String? {
-        let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
+    func script(forClusterFile file: String) -> String? {
+        let isOwn = [editablePath, appliedLink].contains {
             FileUtilities.realPath($0) == FileUtilities.realPath(file)
         }
         guard isOwn else { return nil }
-        return (checkoutPrefix.isEmpty ? "./" : checkoutPrefix) + "run-cluster.sh"
+        // The script runs `raftctl` in the checkout, and tells it what works where the user is.
+        return Environment.inherited["RAFT_COMMAND"]
+            ?? (checkoutPrefix.isEmpty ? "./" : checkoutPrefix) + "run-cluster.sh"
     }
 
     /// The directory in which the script keeps its pid files and links.
@@ -71,6 +73,20 @@ struct DevelopmentCluster {
 
     /// The path of the checkout's own `cluster.json`, which the developer may edit.
     private var editablePath: String { checkoutPrefix + ClusterConfiguration.localPath }
+
+    /// The link to the configuration that the script last applied, which `stop` removes.
+    private var appliedLink: String { "\(runDirectory)/running.json" }
+
+    /// Whether a cluster without a live peer is still the one that the user means.
+    ///
+    /// That is so after `kill -9` of all peers. But a reboot leaves the same files behind, and they
+    /// must not hide the peers of `cluster.json` that the user has since started by hand.
+    private var awaitsRestart: Bool {
+        guard FileUtilities.exists(appliedLink) else { return false }
+        let view = try? ClusterClient(ClusterConfiguration.load(editablePath)).fetchClusterView(
+            until: .now + Self.queryTimeout, isEnough: { !$0.reports.isEmpty })
+        return view?.reports.isEmpty ?? true
+    }
 
     /// Whether any pid file names a running peer of this checkout.
     ///

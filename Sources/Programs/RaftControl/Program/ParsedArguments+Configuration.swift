@@ -5,7 +5,7 @@ internal import RaftConfiguration
 extension ParsedArguments {
     /// Returns the path of the cluster file that the command operates on.
     ///
-    /// If the user names no cluster, `raftctl` picks the cluster that `run-cluster.sh` is running
+    /// If the user names no cluster, `raftctl` picks the cluster that `run-cluster.sh` has started
     /// in this checkout, or the only cluster on this machine. `raftd` makes no such guess, because
     /// it must never start the wrong cluster.
     func configurationPath(
@@ -37,7 +37,7 @@ extension ParsedArguments {
         let environment = Environment.inherited
         let found = ClusterConfiguration.findClusterFile(given: path)
         guard path == nil, environment["RAFT_CONFIG"]?.isEmpty != false else { return found }
-        let usual = DevelopmentCluster.find()?.configurationPath ?? found
+        let usual = DevelopmentCluster.current?.configurationPath ?? found
         return environment["RAFT_CLUSTER"].flatMap { findFile(ofCluster: $0, usual: usual) }
             ?? usual
     }

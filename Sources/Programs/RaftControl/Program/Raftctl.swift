@@ -96,8 +96,10 @@ package enum Raftctl {
             else { preconditionFailure("every command of the syntax is a command") }
             try checkRepeatedFlags(arguments)
             let context = try CommandContext(arguments, console)
-            guard arguments.has(.all) else { return try command.run(context) }
-            return try ClusterDirectory(in: arguments.value(.configuration)).run(context)
+            return try context.explainingBareTimeout {
+                guard arguments.has(.all) else { return try command.run(context) }
+                return try ClusterDirectory(in: arguments.value(.configuration)).run(context)
+            }
         }
     }
 
@@ -127,7 +129,7 @@ package enum Raftctl {
             + "command. For the details of a command, run raftctl help COMMAND.",
         flags: globalFlags,
         commands: commands.map(\.syntax),
-        suggestedCommands: ["status": "state"],
+        suggestedCommands: ["status": "state", "getstate": "state", "get-state": "state"],
         needsCommand: true,
         helpGroups: commandGroups.map { .init($0.title, commands: $0.commands.map(\.syntax)) }
             + [.init("Options", flags: globalFlags + [.help, .version])],
@@ -138,9 +140,9 @@ package enum Raftctl {
                 Without --config or --cluster, raftctl uses the first of these: the file that
                 RAFT_CONFIG names, cluster.json in the working directory,
                 /etc/raft/cluster.json, or the only *.json in /etc/raft. In a checkout where
-                run-cluster.sh has a cluster running, that cluster comes before cluster.json.
-                Inside a service, the cluster that RAFT_CLUSTER names comes right after
-                RAFT_CONFIG.
+                run-cluster.sh has started a cluster, that cluster comes before cluster.json
+                until you stop it. Inside a service, the cluster that RAFT_CLUSTER names comes
+                right after RAFT_CONFIG.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
                 requests and accepts only signed replies. If you may not read the key file,

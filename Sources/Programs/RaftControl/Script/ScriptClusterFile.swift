@@ -58,9 +58,8 @@ struct ScriptClusterFile {
         try FileUtilities.replace(path, with: Array(json.clusterFileText.utf8))
     }
 
-    /// Returns why a running cluster has to be stopped to use this file, or `nil` if a reload is
-    /// enough.
-    func reasonToStop(_ running: ClusterConfiguration) -> String? {
+    /// Returns why a reload is not enough for a running cluster to use this file, or `nil` if it is.
+    func reasonAgainstReload(_ running: ClusterConfiguration) -> String? {
         // Peers may either join or leave in one change, and the others must keep their addresses.
         let kept = running.peers.filter { configuration.peer($0.id)?.address == $0.address }
         guard kept.count == min(size, running.peers.count) else {
@@ -70,6 +69,13 @@ struct ScriptClusterFile {
         return running.settingsRequiringRestart(of: kept[0].id, toApply: configuration)
             .first { $0 != "unsigned" }
             .map { "\"\($0)\" has changed in cluster.json, and all peers must agree on it" }
+    }
+
+    /// Returns whether this file has the name and the ids of a running cluster, so that its peers
+    /// can restart with the file and keep their data.
+    func describesSameCluster(as running: ClusterConfiguration) -> Bool {
+        configuration.cluster == running.cluster
+            && Set(configuration.peers.map(\.id)) == Set(running.peers.map(\.id))
     }
 
     /// Returns whether these peers can continue with the data of a cluster that had these members.

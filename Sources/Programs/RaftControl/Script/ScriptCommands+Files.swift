@@ -7,6 +7,7 @@ internal import RaftPOSIX
 extension Flag {
     fileprivate static let size = Flag("--size", .required("N"), "the number of peers")
     fileprivate static let demo = Flag("--demo", "turn probing off")
+    fileprivate static let restartsAll = Flag("--restarts-all", "no peer will keep running")
 }
 
 // These commands run in the checkout. `DevelopmentCluster` describes the files in `.run`.
@@ -18,25 +19,36 @@ extension Command {
     /// Fails unless the running cluster can change to `cluster.json` without a stop, and otherwise
     /// describes the peers after that change.
     static let planChange = Command(
-        forScript: "plan", "check a change of the running cluster", flags: [.size]
+        forScript: "plan", "check a change of the running cluster", flags: [.size, .restartsAll]
     ) { context in
         let file = try context.loadScriptFile()
         let running = try ClusterConfiguration.load(".run/running.json")
         let size = try context.requestedSize()
+        let derived = try file.resized(to: size ?? running.peers.count).withAbsoluteKeyFile()
         let isReadByPeers =
             FileUtilities.realPath(".run/cluster.json")
             == FileUtilities.realPath(context.configurationPath)
-        if size == nil, isReadByPeers, file.size != running.peers.count {
-            throw CommandError(
-                "cluster.json now lists \(file.size) peers, and the cluster has "
-                    + "\(running.peers.count). To apply that, run \(context.script) resize \(file.size)",
-                status: .badConfiguration)
-        }
-        let derived = try file.resized(to: size ?? running.peers.count).withAbsoluteKeyFile()
-        if let reason = derived.reasonToStop(running) {
-            throw CommandError(
-                "\(reason). To apply that, run \(context.script) stop and then \(context.script)",
-                status: .badConfiguration)
+        if let reason = derived.reasonAgainstReload(running) {
+            guard try file.resized(to: running.peers.count).describesSameCluster(as: running) else {
+                throw CommandError(
+                    "\(reason). Undo the edit to keep this cluster. To start another one, run "
+                        + "\(context.script) stop and then \(context.script)",
+                    status: .badConfiguration)
+            }
+            guard context.arguments.has(.restartsAll) else {
+                let ids = running.peers.map(\.id.description).joined(separator: " ")
+                throw CommandError(
+                    "\(reason). To apply that, run \(context.script) restart \(ids)",
+                    status: .badConfiguration)
+            }
+        } else if size == nil, isReadByPeers, file.size != running.peers.count {
+            // A resize needs a leader, so it cannot be the advice for peers that are all dead.
+            guard context.arguments.has(.restartsAll) else {
+                throw CommandError(
+                    "cluster.json now lists \(file.size) peers, and the cluster has "
+                        + "\(running.peers.count). To apply that, run \(context.script) resize \(file.size)",
+                    status: .badConfiguration)
+            }
         }
         return try derived.linesForScript()
     }

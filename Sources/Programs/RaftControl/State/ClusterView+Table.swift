@@ -42,7 +42,8 @@ extension ClusterView {
             }
         let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
-            + (reason + verdict.lines(paint)).wrapped(to: width)
+            + (reason + verdict.lines(paint)).wrapped(
+                to: width, keepingWhole: verdict.scriptCommands)
     }
 
     /// The groups of columns that show nothing unusual, beginning with the least useful.

@@ -88,6 +88,7 @@ final class DatagramStore: StoreAccess {
         var view = try store.client.fetchClusterView(until: .now + .milliseconds(500)) {
             $0.isComplete
         }
+        view = try store.client.addingPathChecks(to: view)
         view.replyTimeout = store.timeout
         guard let agreedLeader = view.agreement.agreedLeader else {
             return StoreProblem(

@@ -1,3 +1,5 @@
+internal import RaftJSON
+
 extension String {
     /// The number of terminal columns that the text occupies, not counting colour escape sequences.
     var visibleWidth: Int {
@@ -32,9 +34,18 @@ extension String {
 extension [String] {
     /// Wraps each string to the width of the terminal, and indents the continuation lines.
     ///
-    /// If `width` is `nil`, as it is for a pipe, the strings are returned unchanged.
-    func wrapped(to width: Int?) -> [String] {
+    /// If `width` is `nil`, as it is for a pipe, the strings are returned unchanged. Each of the
+    /// `commands` stays on one line, because its first half alone could do something else.
+    func wrapped(to width: Int?, keepingWhole commands: [String] = []) -> [String] {
         guard let width else { return self }
-        return flatMap { $0.wrapped(to: width, indent: "  ") }
+        let unbreakableSpace = "\u{0}"
+        let longestFirst = commands.sorted { $0.count > $1.count }
+        return flatMap { text in
+            let joined = longestFirst.reduce(text) {
+                $0.replacing(text: $1, with: $1.replacing(text: " ", with: unbreakableSpace))
+            }
+            return joined.wrapped(to: width, indent: "  ")
+                .map { $0.replacing(text: unbreakableSpace, with: " ") }
+        }
     }
 }

@@ -166,6 +166,7 @@ extension SimulatedOperator {
         guard hasNoViolations else { return }
         let verdict = queryClusterView().verdict
         let view = verdict.view
+        if verdict.advisesWaitingForElection { runOnCopy { $0.verifyLeaderIsElected(verdict) } }
         // `raftctl wait --ready` also passes in a cluster that was never meant to survive the loss
         // of a peer.
         let isRedundant = view.members.count >= 3 && view.reports.count { $0.priority != 0 } >= 2
@@ -180,6 +181,15 @@ extension SimulatedOperator {
         for victim in peers.indices where peers[victim].isRunning {
             runOnCopy { $0.verifyServiceSurvives(lossOf: victim, promised: verdict.summary) }
         }
+    }
+
+    /// Follows a verdict's advice to wait, and checks that some peer then wins an election.
+    private mutating func verifyLeaderIsElected(_ verdict: Verdict) {
+        let isElected = cluster.run(within: settings.longestTimeout + recoveryTimeLimit) {
+            $0.peers.contains(where: \.isLeading)
+        }
+        guard hasNoViolations, !isElected else { return }
+        cluster.reportViolation("no leader is elected, although the verdict was: \(verdict)")
     }
 
     /// Powers off a machine, and checks that the service then runs steadily on one of the remaining

@@ -140,7 +140,7 @@ extension StateReport {
         silentMembers.contains(other) && replayingPeers.contains(other)
     }
 
-    fileprivate func isCutOff(from other: StateReport) -> Bool {
+    func isCutOff(from other: StateReport) -> Bool {
         silentMembers.contains(other.id) || other.silentMembers.contains(id)
     }
 }

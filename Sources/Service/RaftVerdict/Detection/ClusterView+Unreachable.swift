@@ -21,6 +21,9 @@ extension ClusterView {
         return follower?.leader
     }
 
+    /// The members that have not replied to the client.
+    var absentMembers: [NodeID] { members.filter { report(of: $0) == nil } }
+
     /// Whether the client's cluster file is one that `raftctl invite` and `leave` work with.
     package var isInstalled: Bool {
         fileName == "\(ClusterConfiguration.systemDirectory)/\(cluster).json"

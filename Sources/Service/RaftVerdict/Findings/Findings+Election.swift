@@ -55,7 +55,7 @@ extension Finding.Code {
     /// A majority of the members replied, but they do not agree on a leader.
     package static let noLeader = Finding.Code(
         "noLeader", .outage
-    ) { $0.view.noLeaderSentence }
+    ) { $0.view.electionObstacle.map($0.sentence(for:)) ?? $0.view.awaitedElectionSentence }
 
     /// The leader does not hold the leader lease, without which the service must not run.
     package static let noLease = Finding.Code(
@@ -83,17 +83,19 @@ extension ClusterView {
                 remedy: "check their networks\(orUndrain)")
         }
         let witnesses = reports.count { $0.priority == 0 }
+        let start = scriptAdvice(toBringBack: absentMembers) ?? "start one of the others"
         guard witnesses < reports.count else {
-            return Sentence("only peers of priority 0 are left", remedy: "start one of the others")
+            return Sentence("only peers of priority 0 are left", remedy: start)
         }
         let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
         return Sentence(
             cause,
-            remedy: members.allSatisfy { report(of: $0) != nil }
-                ? "run \(undrainCommands(for: drained))" : "start one of the others\(orUndrain)")
+            remedy: absentMembers.isEmpty
+                ? "run \(undrainCommands(for: drained))" : "\(start)\(orUndrain)")
     }
 
-    fileprivate var noLeaderSentence: Sentence {
+    /// The message for peers that should be able to elect a leader by themselves.
+    fileprivate var awaitedElectionSentence: Sentence {
         let wait: Remedy = "wait for an election with \(.raftctl("wait"))"
         switch agreement {
         case .leaderSilent(let named):
@@ -115,5 +117,62 @@ extension ClusterView {
         case .noLeaderKnown, .leader, .tooFewReplies, .multipleLeaders:
             return Sentence("no peer that answers knows a leader", remedy: wait)
         }
+    }
+}
+
+extension Wording {
+    fileprivate func sentence(for obstacle: ElectionObstacle) -> Sentence {
+        switch obstacle {
+        case .tooFewVoters(let abstaining):
+            Sentence(
+                "\(view.machines.namesJoinedByAnd(abstaining)) may not vote yet, which leaves too "
+                    + "few votes for a leader",
+                remedy: adviceToRestoreVotes)
+        case .noCandidate:
+            Sentence("none of the peers that may vote would lead", remedy: adviceToRestoreVotes)
+        case .cutPaths:
+            Sentence(
+                "too few peers reach each other to elect a leader",
+                remedy: remedy(ofFirstAmong: Self.causesOfSilence) ?? seeLog)
+        }
+    }
+
+    /// The findings that explain why two running peers do not hear each other.
+    private static let causesOfSilence: [Finding.Code] = [
+        .reverted, .reloadRefused, .otherTiming, .removed, .pathCut,
+    ]
+
+    /// The findings that explain why a peer does not vote, even if it hears all others.
+    private static let causesOfAbstention: [Finding.Code] =
+        Finding.Code.diskFaults.filter { $0 != .diskFull } + [.clusterExists, .memberHeard]
+
+    private var adviceToRestoreVotes: Remedy {
+        if let remedy = remedy(ofFirstAmong: Self.causesOfAbstention) { return remedy }
+        let absent = view.absentMembers
+        guard !absent.isEmpty else {
+            return remedy(ofFirstAmong: Self.causesOfSilence) ?? "if that lasts, \(seeLog)"
+        }
+        if let advice = view.scriptAdvice(toBringBack: absent) { return advice }
+        // A peer with an empty disk needs a reply from every other peer, not only from a majority.
+        let advice: Remedy = "bring back \(view.machines.namesJoinedByAnd(absent))"
+        guard view.newestMembershipReport == nil else {
+            return """
+                \(advice), or see \(mention: "recover") if that is impossible\
+                \(view.machines.recoveryWarning(for: view.reports.map(\.id)))
+                """
+        }
+        guard let waiting = view.ids(where: { !$0.awaitedPeers.isEmpty }).first else {
+            return advice
+        }
+        let vouch = AdvisedCommand.raftctl("vouch", "\(waiting)", "--never-ran")
+        return """
+            \(advice); or, only if \(view.machines.namesJoinedByAnd([waiting])) has never run \
+            before, not even with another disk, run \(vouch)
+            """
+    }
+
+    /// Returns the next step for the worst finding that is shown and has one of these codes.
+    private func remedy(ofFirstAmong codes: [Finding.Code]) -> Remedy? {
+        verdict.findings.first { codes.contains($0.code) }.map { verdict.sentence(for: $0).remedy }
     }
 }

@@ -112,9 +112,7 @@ extension Wording {
     /// After a rollout that has failed on the followers, the leader's running peer has the last
     /// settings that work.
     fileprivate var restartAdvice: Remedy {
-        if let script = view.script {
-            return "run \(.script(script, "stop")), and then \(.script(script))"
-        }
+        if let advice = view.scriptAdviceToRestartAll { return advice }
         guard let leader = view.leaderReport?.id, peers.contains(leader),
             verdict.leaderServiceStatus == .running, view.serviceSuccessors.isEmpty,
             verdict.worstFinding(among: [.noSuccessor, .failedBefore]) != nil
@@ -127,6 +125,11 @@ extension Wording {
 }
 
 extension ClusterView {
+    /// The command with which `run-cluster.sh` applies settings on which all peers must agree.
+    fileprivate var scriptAdviceToRestartAll: Remedy? {
+        script.map { "run \(.script($0, "restart", peers: members))" }
+    }
+
     fileprivate func isServiceOutdated(onAnyOf ids: [NodeID]) -> Bool {
         ids.contains { report(of: $0)?.isServiceOutdated == true }
     }
@@ -148,7 +151,10 @@ extension ClusterView {
         let next = ids.first { isLeaderNext ? $0 == leader : $0 != leader } ?? ids[0]
         let cause =
             "\(machines.namesJoinedByAnd(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"
-        let absent = leader == nil ? [] : members.filter { report(of: $0) == nil }
+        if let advice = scriptAdviceToRestartAll {
+            return Sentence("\(cause) new timing", remedy: advice)
+        }
+        let absent = leader == nil ? [] : absentMembers
         let step =
             absent.isEmpty
             ? "restart raftd on \(machines.namesJoinedByAnd([next])) next"

@@ -54,7 +54,7 @@ extension Finding.Code {
 
 extension ClusterView {
     /// Whether all peers have loopback addresses, and no process listens at any of them.
-    package var isStoppedOnLoopback: Bool {
+    private var isStoppedOnLoopback: Bool {
         peers.allSatisfy { $0.unreachableReason == .refused }
             && machines.areLoopback(peers.map(\.id))
     }
@@ -77,7 +77,10 @@ extension ClusterView {
     /// Returns advice on how to regain a majority, given the members that did not reply.
     fileprivate func noMajorityRemedy(absent: [NodeID]) -> Remedy {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
-        if let script, isStoppedOnLoopback { return "start them with \(.script(script))" }
+        if let advice = scriptAdvice(toBringBack: absent) { return advice }
+        if let launchScript, isStoppedOnLoopback {
+            return "start them with \(.script(launchScript))"
+        }
         if hasLostOwnAddress, reports.isEmpty {
             return """
                 this machine does not have its address from \(fileName); if it has moved, run \
@@ -90,10 +93,6 @@ extension ClusterView {
             return "\(noAnswerRemedy(mayBeFirewall: !blocked.isEmpty))"
         }
         let advice: Remedy = "bring back \(describePeersNeededForMajority(among: absent))"
-        if let script {
-            let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
-            return "\(advice) with \(.script(script, command, "ID"))"
-        }
         if let activeLeader {
             guard !blocked.isEmpty else { return advice }
             return """
@@ -157,10 +156,15 @@ extension ClusterView {
         let isLoopback = machines.areLoopback(ids)
         let checkMachine = adviceToCheckMachines(ids)
         let checkProcess: Remedy = "see if raftd is frozen or too busy"
+        let withScript = scriptAdvice(toBringBack: ids)
         return switch reason {
-        case .refused: Sentence("\(silence) (\(text(of: reason)))", remedy: adviceToStartPeers(ids))
+        case .refused:
+            Sentence(
+                "\(silence) (\(text(of: reason)))", remedy: withScript ?? adviceToStartPeers(ids))
         case .noAnswer:
-            Sentence(silence + replyTimeoutPhrase, remedy: isLoopback ? checkProcess : checkMachine)
+            Sentence(
+                silence + replyTimeoutPhrase,
+                remedy: withScript ?? (isLoopback ? checkProcess : checkMachine))
         case .noRoute:
             Sentence(
                 "\(silence) (\(text(of: reason)))",
@@ -184,11 +188,26 @@ extension ClusterView {
     }
 
     private func adviceToStartPeers(_ ids: [NodeID]) -> Remedy {
-        if let script {
-            return "run \(.script(script, "restart", ids.count == 1 ? "\(ids[0])" : "ID"))"
-        }
-        return machines.areLoopback(ids)
+        machines.areLoopback(ids)
             ? "start raftd again" : "start raftd there, or open its port in the firewall"
+    }
+
+    /// Returns the commands of `run-cluster.sh` that bring back dead or frozen peers.
+    ///
+    /// The result is `nil` if the script has not started the cluster, or if none of the peers looks
+    /// dead or frozen. A new start is never the advice, because it forgets the user's command and
+    /// the logs, and may open other data.
+    func scriptAdvice(toBringBack absent: [NodeID]) -> Remedy? {
+        guard let script else { return nil }
+        let dead = ids(unreachableBecause: .refused).filter(absent.contains)
+        let silent = ids(unreachableBecause: .noAnswer).filter(absent.contains)
+        let restart: Remedy = "run \(.script(script, "restart", peers: dead))"
+        guard !silent.isEmpty else { return dead.isEmpty ? nil : restart }
+        let thaw: Remedy = """
+            if \(machines.namesJoinedByAnd(silent)) \(silent.count == 1 ? "is" : "are") frozen, \
+            run \(.script(script, "thaw", peers: silent))
+            """
+        return dead.isEmpty ? thaw : "\(restart); \(thaw)"
     }
 }
 

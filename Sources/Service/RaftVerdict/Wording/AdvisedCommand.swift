@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftCommandLine
 package import RaftClient
 
@@ -44,8 +45,8 @@ package struct AdvisedCommand: Hashable, Sendable {
         Self(program: .setup, arguments: arguments, machine: machine)
     }
 
-    static func script(_ path: String, _ arguments: String...) -> Self {
-        Self(program: .script(path), arguments: arguments)
+    static func script(_ path: String, _ arguments: String..., peers: [NodeID] = []) -> Self {
+        Self(program: .script(path), arguments: arguments + peers.map(\.description))
     }
 
     static func journal(of units: [String]) -> Self {

@@ -42,6 +42,16 @@ extension Verdict {
         return sentence.isPostponed ? "wait until the pause has ended; after that, \(text)" : text
     }
 
+    /// The commands of `run-cluster.sh` in the messages of the findings.
+    package var scriptCommands: [String] {
+        findings.flatMap { sentence(for: $0).remedy.parts }.compactMap { part in
+            guard case .command(let command) = part, case .script = command.program else {
+                return nil
+            }
+            return view.text(of: command)
+        }
+    }
+
     /// Returns the message for a finding as a single line, with the cause followed by the remedy.
     package func text(of finding: Finding) -> String {
         let cause = sentence(for: finding).cause
