@@ -118,7 +118,7 @@ start_peers() {
         # Pass the key file explicitly. raftd would resolve a relative path from the directory of
         # the link in .run, and not from that of cluster.json.
         (
-            cd -- "$service_directory"
+            if ((${#service[@]} > 0)); then cd -- "$service_directory"; fi
             LC_ALL=$user_locale PATH=$bin:$PATH exec setsid "$bin/raftd" \
                 --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" \
                 --log-copy "$run_dir/all.log" ${key_file:+--key-file "$key_file"} \
@@ -140,7 +140,6 @@ start_peers() {
 status() {
     local id
     require_cluster
-    [[ -n $(running_ids) ]] || fail 1 "no peer is running any more; $script starts a cluster"
     require_raftctl
     for id in $(frozen_ids); do
         print_line "${dim}Peer $id is frozen; $script thaw $id lets it continue.$reset" >&2
@@ -174,7 +173,12 @@ freeze() {
 }
 
 thaw() {
+    local name
     lock
+    for name in "$@"; do thaw_peer "$name"; done
+}
+
+thaw_peer() {
     case $1 in
     leader | follower) require_frozen_peer "$1" ;;
     *) peer=$1 ;;
@@ -184,25 +188,34 @@ thaw() {
         resume_session "$pid"
         print_line "Thawed peer $peer (process $pid)."
     else
-        print_line "Peer $peer is not frozen."
+        print_line "Peer $peer is not frozen; if it does not answer, run $script restart $peer"
     fi
     rm -f "$run_dir/$peer.frozen"
 }
 
 restart() {
+    local name peers=() leaving=()
     prepare_change
-    # If the id was just added to cluster.json, `apply_edits` exits and explains how to add the
-    # peer.
-    apply_edits
+    # If an id was just added to cluster.json, `apply_edits` exits and explains how to add the peer.
+    apply_edits "$@"
     load_running_peers
-    require_peer "$1"
-    is_one_of "$peer" "${ids[@]}" ||
-        fail 1 "peer $peer is leaving the cluster; $script resize $size completes that"
+    for name in "$@"; do
+        require_peer "$name"
+        if ! is_one_of "$peer" "${ids[@]}"; then
+            leaving+=("$peer")
+        elif ! is_one_of "$peer" "${peers[@]}"; then
+            peers+=("$peer")
+        fi
+    done
     save_settings
-    stop_peers "$peer"
-    start_peers "$peer"
-    require_process
-    print_line "Peer $peer runs (process $pid)."
+    stop_peers "${peers[@]}"
+    start_peers "${peers[@]}"
+    for peer in "${peers[@]}"; do
+        require_process
+        print_line "Peer $peer runs (process $pid)."
+    done
+    ((${#leaving[@]} == 0)) ||
+        fail 1 "peer ${leaving[0]} is leaving the cluster; $script resize $size completes that"
 }
 
 # Builds the programs and takes the lock, for a command that starts peers of the running cluster.

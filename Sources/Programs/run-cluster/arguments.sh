@@ -9,8 +9,8 @@ usage: $script [start] [N] [-- COMMAND...]
        $script status, state   who leads, as each peer sees it
        $script kill ID         kill -9 a peer
        $script freeze ID       suspend a peer, as if it hung (SIGSTOP)
-       $script thaw ID         let a frozen peer continue
-       $script restart ID      stop a peer if it runs, and start it
+       $script thaw ID...      let frozen peers continue
+       $script restart ID...   stop peers if they run, and start them
        $script resize N        change the number of peers (3 to 5)
        $script pid ID          print the process id of a peer
        $script logs [-f] [ID]  print the logs; -f follows them
@@ -89,6 +89,11 @@ expect_id() {
         usage_error "$command takes the id of a peer, or the word \"leader\" or \"follower\""
 }
 
+expect_ids() {
+    [[ "${operands[*]} " =~ ^(([0-9]+|leader|follower) )+$ ]] ||
+        usage_error "$command takes the ids of peers, or the word \"leader\" or \"follower\""
+}
+
 expect_no_operand() {
     ((${#operands[@]} == 0)) || usage_error "$command takes no argument, but got \"$operand\""
 }
@@ -125,14 +130,17 @@ main() {
         allow_options
         if [[ $command == stop ]]; then stop; else status; fi
         ;;
-    kill | freeze | thaw | restart | pid)
+    thaw | restart)
+        allow_options
+        expect_ids
+        "$command" "${operands[@]}"
+        ;;
+    kill | freeze | pid)
         allow_options
         expect_id
         case $command in
         kill) kill_peer "$operand" ;;
         freeze) freeze "$operand" ;;
-        thaw) thaw "$operand" ;;
-        restart) restart "$operand" ;;
         pid)
             require_running_peer "$operand"
             print_line "$pid"

@@ -69,7 +69,8 @@ require_cluster() {
     fi
     mapfile -d '' -t settings <"$run_dir/settings"
     bin=${bin:-${settings[0]}}
-    data=${settings[1]}
+    # The checkout may have been moved or copied since its peers died.
+    data=$run_dir/data/${settings[1]##*/}
     applied_checksum=${settings[2]}
     service_directory=${settings[3]}
     service=("${settings[@]:4}")
@@ -81,16 +82,23 @@ record_members() {
     print_line "${ids[*]}" >"$data/members"
 }
 
-# Makes all running peers reload cluster.json if it has been edited, so that they have the same
-# configuration as a restarted peer. Exits if the edit needs more than a reload.
+# Applies an edited cluster.json before the peers with the given ids restart. The others reload it,
+# so that all have the same configuration. Exits if they would need more than a reload.
 apply_edits() {
+    local id staying=() flags=()
     read_checksum
     [[ $file_checksum != "$applied_checksum" ]] || return 0
-    load_peers plan --config cluster.json
+    for id in $(running_ids); do
+        if ! is_one_of "$id" "$@"; then staying+=("$id"); fi
+    done
+    if ((${#staying[@]} == 0)); then flags=(--restarts-all); fi
+    load_peers plan --config cluster.json "${flags[@]}"
     apply_cluster_file "$size"
     save_settings
-    reload_peers
-    print_line "The peers reload the edited $(display_path "$checkout/cluster.json")."
+    if ((${#staying[@]} > 0)); then
+        reload_peers
+        print_line "The peers reload the edited $(display_path "$checkout/cluster.json")."
+    fi
 }
 
 # Creates .run, and exits unless this user may write to the files that `find` lists for the arguments.

@@ -16,6 +16,36 @@ merge_logs() {
         { print time "\t" position "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 -k 2,2n | cut -f 3-
 }
 
+# Prints what `merge_logs` prints, and then each new line until the script has ended. So that no line
+# is lost in between, tail begins at the start of each file, and the printed lines are skipped.
+merge_and_follow_logs() {
+    local line
+    local -A copies=()
+    while IFS= read -r line; do
+        print_line "$line"
+        copies[:$line]+=x
+    done < <(merge_logs "$@")
+    tail -q -n +1 -F --pid=$$ "$@" | while IFS= read -r line; do
+        if [[ -n ${copies[:$line]:-} ]]; then
+            copies[:$line]=${copies[:$line]%x}
+        else
+            print_line "$line"
+        fi
+    done
+}
+
+# Replaces this script with a tail of the merged logs. Unlike a loop of bash, tail ends as soon as
+# nobody reads its output, which a pipe into head relies on.
+follow_logs() {
+    local merged
+    merged=$(mktemp)
+    exec 8>"$merged"
+    exec <"$merged"
+    rm "$merged"
+    merge_and_follow_logs "$@" >&8 2>/dev/null &
+    exec tail -n +1 -f -s 0.05 8>&-
+}
+
 logs() {
     local files=("$run_dir"/[0-9]*.log) peer=$1
     [[ -r $run_dir || ! -e $run_dir ]] || require_own_files "$run_dir"
@@ -26,7 +56,8 @@ logs() {
         [[ -e ${files[0]} ]] || usage_error "there is no log of a peer $peer"
     fi
     if is_one_of -f "${options[@]}"; then
-        exec tail -q -n +1 -F "${files[@]}" 2>/dev/null
+        follow_logs "${files[@]}"
+    else
+        merge_logs "${files[@]}"
     fi
-    merge_logs "${files[@]}"
 }

@@ -71,14 +71,16 @@ require_free_ports() {
 # Asks the given peers to stop, and kills those that have not stopped after 15 s. The limit is that
 # long because a service may take 10 s to stop. Exits if a peer survives, and keeps its files.
 stop_peers() {
-    local id pid
+    local id pid pids=()
     for id in "$@"; do
-        if pid=$(pid_of "$id"); then
-            kill -TERM "$pid" 2>/dev/null || true
-            # A frozen process handles SIGTERM only when it runs again.
-            resume_session "$pid"
-        fi
+        if pid=$(pid_of "$id"); then pids+=("$pid"); fi
     done
+    # Hold the peers until each has its SIGTERM. Otherwise, the leader could hand over to a peer
+    # that has not got the signal yet, and that peer would start the service.
+    kill -STOP "${pids[@]}" 2>/dev/null || true
+    kill -TERM "${pids[@]}" 2>/dev/null || true
+    kill -CONT "${pids[@]}" 2>/dev/null || true
+    for pid in "${pids[@]}"; do resume_session "$pid"; done
     for id in "$@"; do
         if ! retry_for 2 has_exited "$id"; then
             print_line "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$reset" >&2

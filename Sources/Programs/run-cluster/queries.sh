@@ -6,8 +6,10 @@
 # Runs raftctl as a user in the checkout would, so that the script and the user see the same
 # cluster.
 run_raftctl() (
-    cd -- "$checkout"
     unset RAFT_CONFIG RAFT_CLUSTER
+    # The advice of raftctl has to work in the user's directory.
+    [[ . -ef $checkout && -x run-cluster.sh ]] || export RAFT_COMMAND=$script
+    cd -- "$checkout"
     exec "$bin/raftctl" "$@"
 )
 

@@ -6,7 +6,7 @@
 resize() {
     local id members joining=() leaving=()
     prepare_change
-    [[ -n $(running_ids) ]] || fail 1 "no peer is running any more; $script $1 starts a cluster of $1"
+    [[ -n $(running_ids) ]] || fail 1 "no peer is running; first run $script restart ${ids[*]}"
     read_checksum
     load_peers plan --config cluster.json --size "$1"
     for id in $(frozen_ids); do

@@ -118,7 +118,7 @@ def is_frozen(pid):
     return "State:\tT" in Path(f"/proc/{pid}/status").read_text()
 
 
-def plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive(checkout):
+def plain_raftctl_sees_the_cluster_until_it_is_stopped(checkout):
     checkout.script(5)
     checkout.await_healthy(5)
     check(len(checkout.state(directory="Sources")) == 5, "a subdirectory belongs to the checkout")
@@ -131,7 +131,16 @@ def plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive(checkout):
     checkout.script("kill", 5)
     # After a reboot, a pid file may name any process.
     (checkout.directory / ".run/5.pid").write_text(f"{os.getpid()}\n")
-    check(len(checkout.state()) == 3, "files that were left behind do not count")
+    check(len(checkout.state()) == 5, "the dead peers are shown")
+    command = [checkout.programs / "raftd", "--config", checkout.file, "--id", "2", "--data-dir", "by-hand"]
+    with subprocess.Popen(command, cwd=checkout.directory, stderr=subprocess.DEVNULL) as by_hand:
+        try:
+            wait(lambda: [peer["reachable"] for peer in checkout.state()] == [False, True, False],
+                 "files that were left behind do not hide a peer that was started by hand")
+        finally:
+            by_hand.kill()
+    checkout.script("stop")
+    check(len(checkout.state()) == 3, "cluster.json counts again")
 
 
 def a_file_of_five_peers_starts_five_or_fewer(checkout):
@@ -182,6 +191,90 @@ def state_advises_a_command_of_the_script(checkout):
     check("run ../run-cluster.sh restart 2\n" in checkout.raftctl("state", status=None, directory="Sources"), "its path")
     checkout.write(4)
     check("resize 4" in checkout.script("restart", 4, status=78), "a new peer needs a resize")
+
+
+def advised_commands(text):
+    return re.findall(r"run (\S*run-cluster\.sh(?: restart| thaw)?(?: \d)*)", text)
+
+
+def the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs(checkout):
+    checkout.script(3, "--", "sleep", "1d")
+    checkout.script("resize", 5)
+    checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    for dead, frozen, advice in (((1, 2, 3, 4, 5), (), ["restart 1 2 3 4 5"]), ((), (2,), ["thaw 2"]),
+                                 ((1, 3), (2, 4, 5), ["restart 1 3", "thaw 2 4 5"])):
+        for command, peers in (("freeze", frozen), ("kill", dead)):
+            for peer in peers:
+                checkout.script(command, peer)
+        commands = [f"./run-cluster.sh {words}" for words in advice]
+        wait(lambda wanted=commands: advised_commands(checkout.raftctl("state", status=None)) == wanted, commands)
+        status = checkout.run("../run-cluster.sh", "status", status=None, directory="Sources")
+        check(advised_commands(status) == [f".{command}" for command in commands], status)
+        for failing in (["wait"], ["get", "colour", "--timeout", "1s"]) if dead else ():
+            error = checkout.raftctl(*failing, status=None)
+            check(advised_commands(error) == commands, error)
+        checkout.run("bash", "-ec", "\n".join(commands))
+        checkout.await_healthy(5)
+        check(checkout.raftctl("get", "colour", "--timeout", "10s") == "blue", "the key is still there")
+    wait(lambda: "test runs on" in checkout.raftctl("state", status=None), "the command runs again")
+    check(checkout.script("logs", 1).count("peer 1: listens") == 3, "the log has all three starts")
+
+
+def a_copy_of_a_checkout_restarts_with_its_own_data(checkout):
+    checkout.script()
+    checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    for peer in (1, 2, 3):
+        checkout.script("kill", peer)
+    with tempfile.TemporaryDirectory() as directory:
+        copy = Checkout(directory, sys.argv[1:3])
+        shutil.copy(checkout.file, copy.file)
+        shutil.copytree(checkout.directory / ".run", copy.directory / ".run", symlinks=True)
+        shutil.rmtree(checkout.directory / ".run")
+        try:
+            copy.script("restart", 1, 2, 3)
+            check(copy.raftctl("get", "colour", "--timeout", "10s") == "blue", "the key is still there")
+        finally:
+            copy.script("stop")
+
+
+def the_advice_after_an_edit_of_the_timing_keeps_the_cluster(checkout):
+    checkout.script()
+    checkout.script("resize", 4)
+    checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    checkout.write(electionTimeoutMilliseconds=[300, 400])
+    refusal = checkout.script("restart", 1, 2, status=78)
+    check(refusal.endswith(" restart 1 2 3 4\n"), refusal)
+    check(checkout.script("restart", 1, 2, 3, 4, 4).count(" runs ") == 4, "each peer restarts once")
+    checkout.await_healthy(4)
+    check("after 300 to 400 ms" in checkout.raftctl("check", status=None), "the timing is applied")
+    check(checkout.raftctl("get", "colour", "--timeout", "10s") == "blue", "the key is still there")
+
+
+def stop_elects_nobody_and_starts_nothing(checkout):
+    for _ in range(3):
+        checkout.script(5, "--", "sleep", "1d")
+        checkout.script("stop")
+        # A busy machine may have had elections before the stop.
+        after = re.split(r"peer \d: (?:stops|stopped|hands)", checkout.script("logs"), maxsplit=1)[1]
+        check("starts an election" not in after and "started sleep" not in after, after)
+
+
+def logs_with_f_begins_as_logs_does_and_ends_with_its_reader(checkout):
+    def line(second, peer):
+        return f"2030-01-01T00:00:0{second}.000Z info peer {peer}: says [$x] \\n\n"
+
+    (checkout.directory / ".run").mkdir()
+    (checkout.directory / ".run/1.log").write_text(line(1, 1) + "again\n\n" + line(3, 1))
+    (checkout.directory / ".run/2.log").write_text(line(2, 2) + "again\n")
+    expected = checkout.script("logs")
+    command = ["timeout", "60", checkout.directory / "run-cluster.sh", "logs", "-f"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as logs:
+        check(logs.stdout.read(len(expected)) == expected, "the old lines are merged")
+        with (checkout.directory / ".run/2.log").open("a") as file:
+            file.write("again\n" + line(4, 2))
+        check([logs.stdout.readline() for _ in range(2)] == ["again\n", line(4, 2)], "each new line follows once")
+    check(logs.returncode != 124, "it ends when nobody reads")
+    wait(lambda: not checkout.run("pgrep", "-f", f"{checkout.directory}/.run", status=None), "no tail is left")
 
 
 def errors_point_to_the_script_while_no_peer_runs(checkout):
@@ -463,6 +556,7 @@ def the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed(checkout):
 def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
     for line, cause in (("demo 6 --page", "N is from 3 to 5"), ("--page demo 6", "N is from 3 to 5"),
                         ("5 --page", "start has no option --page"), ("freeze", "takes the id of a peer"),
+                        ("restart", "takes the ids of peers"), ("thaw 1 two", "takes the ids of peers"),
                         ("logs one -f", "takes the id of a peer"), ("stop -- true", "only start and demo"),
                         ("stpo", "there is no command stpo")):
         lines = checkout.script(*line.split(), status=64).splitlines()
@@ -496,12 +590,17 @@ esac
 
 
 def main():
-    for test in (plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive,
+    for test in (plain_raftctl_sees_the_cluster_until_it_is_stopped,
                  a_file_of_five_peers_starts_five_or_fewer,
                  a_failed_resize_can_be_repeated,
                  the_store_survives_the_loss_of_one_data_directory,
                  the_first_peers_start_again_after_resizes_have_replaced_them,
                  state_advises_a_command_of_the_script,
+                 the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
+                 a_copy_of_a_checkout_restarts_with_its_own_data,
+                 the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
+                 stop_elects_nobody_and_starts_nothing,
+                 logs_with_f_begins_as_logs_does_and_ends_with_its_reader,
                  errors_point_to_the_script_while_no_peer_runs,
                  the_next_commands_can_be_pasted_however_the_script_was_called,
                  the_peers_stay_within_reach_whatever_the_file_says,
