@@ -50,7 +50,7 @@ class Clone:
 def shapes(output):
     """The lines of an output, without what differs between runs: ids, terms, spacing, leases, votes, causes."""
     output = re.sub(r"(?<=elected because ).*", "", output)
-    output = re.sub(r"\bfor [\d.]+ m?s\b", "for a while", output)
+    output = re.sub(r"\bfor (at most )?[\d.]+ m?s\b", "for a while", output)
     output = re.sub(r"(?<= )(held|-)(?= |$)", "0", output, flags=re.MULTILINE)
     return {samples.shape(line) for line in output.splitlines()}
 
@@ -68,8 +68,8 @@ def the_readme_and_the_manual_show_what_their_commands_print(clone):
     _, _, first_commands = samples.blocks(TOP / "README.md")[0]
     # The step core-tests runs the second command.
     clone.paste(first_commands.removesuffix("swift test\n"))
-    check_sections(clone, TOP / "README.md", "Kill the leader", "Freeze the leader")
-    check_sections(clone, samples.MANUAL / "Playground.md", "Run the demo in a terminal", "Watch a service move")
+    check_sections(clone, TOP / "README.md", "Kill the leader", "See an election timeout")
+    check_sections(clone, samples.MANUAL / "Playground.md", "Watch a service move")
 
 
 def state_names_no_leader_that_has_stepped_down_but_still_answers(clone):
