@@ -259,6 +259,20 @@ def stop_elects_nobody_and_starts_nothing(checkout):
         check("starts an election" not in after and "started sleep" not in after, after)
 
 
+def stop_comes_before_a_hand_over_that_is_already_waiting(checkout):
+    checkout.script()
+    leader = checkout.pid("leader")
+    followers = [pid for pid in map(checkout.pid, (1, 2, 3)) if pid != leader]
+    count = len(checkout.processes())
+    for pid in followers:
+        os.kill(pid, signal.SIGSTOP)
+    os.kill(leader, signal.SIGKILL)
+    wait(lambda: len(checkout.processes()) <= count - 2, "the leader's guard sends TimeoutNow, and exits")
+    before = checkout.script("logs").count("starts an election")
+    checkout.script("stop")
+    check(checkout.script("logs").count("starts an election") == before, checkout.script("logs"))
+
+
 def logs_with_f_begins_as_logs_does_and_ends_with_its_reader(checkout):
     def line(second, peer):
         return f"2030-01-01T00:00:0{second}.000Z info peer {peer}: says [$x] \\n\n"
@@ -600,6 +614,7 @@ def main():
                  a_copy_of_a_checkout_restarts_with_its_own_data,
                  the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
                  stop_elects_nobody_and_starts_nothing,
+                 stop_comes_before_a_hand_over_that_is_already_waiting,
                  logs_with_f_begins_as_logs_does_and_ends_with_its_reader,
                  errors_point_to_the_script_while_no_peer_runs,
                  the_next_commands_can_be_pasted_however_the_script_was_called,

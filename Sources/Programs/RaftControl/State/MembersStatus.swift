@@ -147,11 +147,11 @@ struct MembersStatus {
             reasons.append(ChangeBlocker(advice))
         }
         if !hasMajority, !isLeaderHeard {
-            reasons.append(
-                ChangeBlocker(
-                    "a majority of the members does not answer; start them, or see raftctl recover "
-                        + "if they are gone for good"
-                        + machines.recoveryWarning(for: answeringPeers)))
+            let advice =
+                file.script.map { "\($0) status says what to do" }
+                ?? "start them, or see raftctl recover if they are gone for good"
+                + machines.recoveryWarning(for: answeringPeers)
+            reasons.append(ChangeBlocker("a majority of the members does not answer; \(advice)"))
         } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
             reasons.append(
                 ChangeBlocker("there is a leader, but too few members answer this machine"))

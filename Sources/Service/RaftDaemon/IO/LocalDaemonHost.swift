@@ -103,6 +103,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     }
 
     mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
+        // A stop goes first. If all peers stop at once, a follower could otherwise accept the
+        // leader's hand-over, and start an election just before it stops.
+        guard !signals.hasStopSignal() else { return nil }
         let input = try peerIO.nextNetworkInput()
         guard case .datagram(let datagram)? = input else { return input }
         return try cloneWatch?.admits(datagram) == false ? nil : input
@@ -117,7 +120,8 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     mutating func collectLocalInputs() throws(HostFailure) -> [ServiceInput] {
         defer { write(peerIO.drainLogLines()) }
         let results = peerIO.collectBackgroundResults().map(ServiceInput.peer)
-        var inputs = peerIO.isReady(signals.descriptor) ? handlePendingSignals() : []
+        let hasSignal = peerIO.isReady(signals.descriptor) || signals.hasStopSignal()
+        var inputs = hasSignal ? handlePendingSignals() : []
         let now = now
         if let change = bootAndShutdownWatch.advance(at: now, isUrgent: !inputs.isEmpty) {
             inputs.insert(change, at: 0)
