@@ -1,3 +1,4 @@
+import Raft
 @testable import RaftSimulation
 import Testing
 
@@ -12,6 +13,20 @@ struct TrialTests {
         let study = study(.kill, peers: peers)
         #expect(study.elections == Array(repeating: 1, count: 20))
         #expect(study.quantile(1) < 130_000)
+    }
+
+    @Test(
+        "without probing, five peers replace a silent leader within 5 s, also with the lab's timeouts",
+        arguments: [400, 600], [1, 50, 100])
+    func labTimeouts(longest: Int, roundTrip: Int64) {
+        let timing = Timing(
+            electionTimeout: .milliseconds(300) ... .milliseconds(longest), isProbing: false)
+        let study = TrialMeasurements(
+            .silence, peers: 5, roundTrip: roundTrip * 1_000, timing: timing, runs: 300)
+        print(
+            "300 to \(longest) ms, round trip \(roundTrip) ms: median "
+                + "\(study.quantile(0.5) / 1_000) ms, slowest \(study.quantile(1) / 1_000) ms")
+        #expect(study.failures == 0 && study.quantile(1) < 5_000_000)
     }
 
     @Test(

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftWire
 
 /// The measurements from repeating one `LeadershipTrial` in many healthy clusters of the same size
@@ -17,14 +17,14 @@ package struct TrialMeasurements: Hashable, Sendable {
     /// ``Settings``.
     package init(
         _ trial: LeadershipTrial, peers: Int, roundTrip: Int64, flush flushDuration: Int64 = 0,
-        datagramCost: Int64 = 0,
-        runs: UInt64
+        datagramCost: Int64 = 0, timing: Timing = Timing(), runs: UInt64
     ) {
         for seed in 0..<runs {
             var settings = Settings(peers: peers, seed: seed)
             settings.latency = max(1, roundTrip * 39 / 80)...max(1, roundTrip * 41 / 80)
             settings.flushDuration = flushDuration
             settings.datagramCost = datagramCost
+            settings.timing = timing
             var run = SimulatedOperator(settings)
             if trial != .firstStart {
                 run.cluster.reachSteadyState(withLeader: Int(seed % UInt64(peers)))
