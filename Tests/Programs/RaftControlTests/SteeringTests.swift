@@ -124,14 +124,14 @@ struct SteeringTests {
             try peers.list([1, 2, 3], settings: #""keyFile": "\#(path)","#)
             peers.change { $0.silent = [2] }
             verify(
-                peers.transcript("undrain 2 --timeout 20"),
+                peers.transcript("undrain 2 --timeout 20ms"),
                 is: """
                     exit 1: peer 2 did not answer within 20 ms; see raftctl state --config \
                     demo.json, and try again with a longer --timeout
                     """)
 
             // Root can read every file, so this client is made without the key.
-            let context = try peers.context("undrain 2 --timeout 20", on: CapturedOutput())
+            let context = try peers.context("undrain 2 --timeout 20ms", on: CapturedOutput())
             let client = try ClusterClient(context.loadConfiguration(), keys: nil)
             let error = #expect(throws: CommandError.self) {
                 try context.sendControlRequest(.undrain, to: NodeID(2), client)

@@ -49,7 +49,7 @@ struct StoreDiagnosticsTests {
         let cause =
             "the store waits until a majority can save entries, and the disks of peers 1 and 3 are "
             + "full: make some room"
-        #expect(peers.run("get a --timeout 100").error == "no answer within 100 ms: \(cause)")
+        #expect(peers.run("get a --timeout 100ms").error == "no answer within 100 ms: \(cause)")
         #expect(
             peers.run("check --timeout 20s").text.contains("✗ the store waits until a majority"))
         peers.change {

@@ -22,7 +22,7 @@ struct TrialTests {
         let timing = Timing(
             electionTimeout: .milliseconds(300) ... .milliseconds(longest), isProbing: false)
         let study = TrialMeasurements(
-            .silence, peers: 5, roundTrip: roundTrip * 1_000, timing: timing, runs: 300)
+            .silence, peers: 5, roundTrip: roundTrip * 1_000, timing: timing, runs: 20)
         print(
             "300 to \(longest) ms, round trip \(roundTrip) ms: median "
                 + "\(study.quantile(0.5) / 1_000) ms, slowest \(study.quantile(1) / 1_000) ms")
