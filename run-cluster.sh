@@ -2,9 +2,10 @@
 # Runs a cluster of raftd peers on this machine. `run-cluster.sh help` lists the commands.
 #
 # This file starts, breaks and stops a cluster. The other jobs are in Sources/Programs/run-cluster.
+# Their functions return results in variables: for example, `require_peer` sets `peer`.
 # shellcheck source-path=SCRIPTDIR/Sources/Programs/run-cluster
 
-# Any shell must be able to read the lines up to `esac`.
+# Hand over to bash if another shell runs this file. Any shell must be able to read up to `esac`.
 case ${BASH_VERSION:-none} in
 none | [0-3].* | 4.[0-3].*)
     if [ -z "${BASH_VERSION:-}" ] && command -v bash >/dev/null; then exec bash -- "$0" "$@"; fi
@@ -173,9 +174,11 @@ freeze() {
 }
 
 thaw() {
-    local name
+    local name status=0
     lock
-    for name in "$@"; do thaw_peer "$name"; done
+    # A peer that is dead must not keep the others frozen.
+    for name in "$@"; do (thaw_peer "$name") || status=$?; done
+    return "$status"
 }
 
 thaw_peer() {

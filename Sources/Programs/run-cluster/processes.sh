@@ -83,7 +83,7 @@ stop_peers() {
     for pid in "${pids[@]}"; do resume_session "$pid"; done
     for id in "$@"; do
         if ! retry_for 2 has_exited "$id"; then
-            print_line "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$reset" >&2
+            print_line "${dim}Waiting up to 15 s for peer $id to hand over and stop.$reset" >&2
             if ! retry_for 13 has_exited "$id" && pid=$(pid_of "$id"); then
                 kill -KILL "$pid" 2>/dev/null || true
                 retry_for 5 has_exited "$id" || fail 1 "peer $id (process $pid) does not end"

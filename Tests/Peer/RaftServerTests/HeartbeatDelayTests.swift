@@ -31,7 +31,8 @@ struct HeartbeatDelayTests {
         let first = messages(&delay, heartbeats: 590, lateBy: 50)
         #expect(first.keys.sorted() == [19])
         #expect(
-            first[19]?.hasPrefix("heartbeats were sent 1000 ms late within 10 s, because this")
+            first[19]?.hasPrefix(
+                "heartbeats were sent 1000 ms late in all, because this process was frozen")
                 == true)
         #expect(first[19]?.contains("CPUQuota=") == true)
         #expect(first[19]?.contains("free memory") == true)

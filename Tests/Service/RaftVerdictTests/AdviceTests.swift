@@ -355,6 +355,8 @@ struct AdviceTests {
         }.gives("run ./run restart 1 3; if peer 2 is frozen, run ./run thaw 2", silent: [2])
         try advice(for: .unreachable, [peer3]) { $0.script = "./run" }
             .gives("if peer 3 is frozen, run ./run thaw 3", silent: [3])
+        try advice(for: .passedOverForRestart, [peer3]) { $0.script = "./run" }
+            .gives("move it with raftctl transfer --to 3")
         for code in [Finding.Code.needsRestart, .otherTiming] {
             try advice(for: code, [peer3]) { $0.script = "./run" }.gives("run ./run restart 1 2 3")
         }

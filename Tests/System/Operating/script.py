@@ -220,6 +220,14 @@ def the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_log
     check(checkout.script("logs", 1).count("peer 1: listens") == 3, "the log has all three starts")
 
 
+def thaw_goes_on_after_a_peer_that_is_dead(checkout):
+    checkout.script()
+    checkout.script("kill", 1)
+    checkout.script("freeze", 2)
+    check("restart 1 starts it" in checkout.script("thaw", 1, 2, status=1), "the dead peer is named")
+    check(not is_frozen(checkout.pid(2)), "the other peer continues")
+
+
 def a_copy_of_a_checkout_restarts_with_its_own_data(checkout):
     checkout.script()
     checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
@@ -611,6 +619,7 @@ def main():
                  the_first_peers_start_again_after_resizes_have_replaced_them,
                  state_advises_a_command_of_the_script,
                  the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
+                 thaw_goes_on_after_a_peer_that_is_dead,
                  a_copy_of_a_checkout_restarts_with_its_own_data,
                  the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
                  stop_elects_nobody_and_starts_nothing,

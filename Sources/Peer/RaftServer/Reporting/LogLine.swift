@@ -234,10 +234,10 @@ extension LogLine {
     static func heartbeatsDelayed(by duration: Duration) -> LogLine {
         LogLine(
             .warning, "heartbeatsDelayed", [.duration("delay", duration)],
-            "heartbeats were sent \(duration.milliseconds) ms late within 10 s, because this process did not get "
-                + "a processor or had to wait for memory: raise its limits (CPUQuota=, MemoryMax=, "
-                + "--cpus, --memory), or take load off the machine and free memory there, or the "
-                + "leadership may be lost")
+            "heartbeats were sent \(duration.milliseconds) ms late in all, because this process was "
+                + "frozen, got no processor or had to wait for memory: unless you froze it, raise its "
+                + "limits (CPUQuota=, MemoryMax=, --cpus, --memory), or take load off the machine "
+                + "and free memory there, or the leadership may be lost")
     }
 
     package static var stopped: LogLine { LogLine(.info, "stopped", [], "stopped") }

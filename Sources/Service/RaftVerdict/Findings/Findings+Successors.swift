@@ -64,8 +64,15 @@ extension Finding.Code {
     package static let passedOverForRestart = Finding.Code(
         "passedOverForRestart", .warning
     ) {
-        Sentence(
-            "\($0.setup.subject) does not move to \($0.names), because --on-exit restart keeps it where it fails",
+        let cause = "\($0.setup.subject) does not move to \($0.names), because"
+        // The script has no way to pass --on-exit.
+        guard $0.view.script == nil else {
+            return Sentence(
+                "\(cause) this demo restarts it on the leader",
+                remedy: "move it with \($0.transfer)")
+        }
+        return Sentence(
+            "\(cause) --on-exit restart keeps it where it fails",
             remedy: "move it with \($0.transfer), or change to --on-exit resign")
     }
 
