@@ -126,7 +126,7 @@ def run_keepalived(site):
         host.copy(site.package, "raft.deb")
         host.write("/etc/haproxy/haproxy.cfg", HAPROXY.format(name=host.name))
         host.write("/etc/keepalived/keepalived.conf",
-                   site.manual.block(RECIPE, "") + KEEPALIVED.format(priority=priority, address=ADDRESS))
+                   site.manual.block(RECIPE, "", "vrrp_script") + KEEPALIVED.format(priority=priority, address=ADDRESS))
         host.type("systemctl enable --now haproxy keepalived && dpkg -i raft.deb")
     site.client = Client(ADDRESS)
     return site.measure()
