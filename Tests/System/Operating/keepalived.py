@@ -161,7 +161,7 @@ def run_raftd(site):
 
 
 def add_the_mail_hook(site):
-    script = site.manual.block(MAIL, "", "smtp://").replace("localhost", "10.0.1.1")
+    script = site.manual.block(MAIL, "", "smtp://").replace("127.0.0.1", "10.0.1.1")
     for host in site.hosts:
         host.write("/usr/local/bin/notify", script, 0o755)
     site.run_printed_commands(site.hosts[0].type("raftctl update web --on-change /usr/local/bin/notify"))
