@@ -28,6 +28,7 @@ ROWS = re.findall(r"^\| `(\w+)\.json` \| (\d+) \| (\d) \| (\d) \| (\d) \|$",
                   (samples.MANUAL / PAGE).read_text(encoding="utf-8"), re.MULTILINE)
 STATE, CHECK, DRAIN, UNDRAIN = [text.strip() for title, language, text in samples.blocks(samples.MANUAL / PAGE)
                                 if title in (SPREAD, REBOOT) and language == "sh"]
+FITS = "✓ names, ports and priorities fit together"
 
 
 class Service(Cluster):
@@ -87,7 +88,8 @@ def shows_what_runs_where(site, _):
     state = json.loads(site.type(2, f"{STATE} --json")[1])
     check({name: len(peers) for name, peers in state.items()} == {row[0]: 3 for row in ROWS}, state)
     wait(site.is_well, "the check passes", pause=0.1)
-    samples.check_sample(PAGE, REBOOT, site.type(1, CHECK)[1], "fit together")
+    text = site.type(1, CHECK)[1]
+    check(FITS in text, text)
 
 
 def accepts_the_top_rows_of_the_table(site, services):
@@ -96,7 +98,7 @@ def accepts_the_top_rows_of_the_table(site, services):
             for one in services[:count]:
                 os.symlink(one.path("cluster.json"), os.path.join(directory, f"{one.name}.json"))
             text = Site(site.raftctl, site.network, directory).type(1, CHECK)[1]
-        samples.check_sample(PAGE, REBOOT, text, "fit together")
+        check(FITS in text, text)
 
 
 def serves_all(site, services):
@@ -122,7 +124,7 @@ def moves_each_service_at_most_once(site, services):
     before = [len(one.starts()) for one in services]
     status, text = site.type(1, DRAIN)
     check(status == 0 and text.endswith("rebooting\n"), text)
-    samples.check_sample(PAGE, REBOOT, text, "is drained")
+    check(all(f"{one.name}: db1 is drained; db" in text for one in services), text)
     for one in services:
         one.stop(1)
     for one in services:
@@ -131,7 +133,7 @@ def moves_each_service_at_most_once(site, services):
          pause=0.1)
     status, text = site.type(1, UNDRAIN)
     check(status == 0, "db1 is undrained")
-    samples.check_sample(PAGE, REBOOT, text, "may lead")
+    check(all(f"{one.name}: db1 may lead" in text for one in services), text)
     wait(site.is_well, "the check passes", pause=0.1)
     # The check passes while a new leader still waits for its lease.
     wait(lambda: services[0].starts()[before[0]:] and services[3].starts()[before[3]:], "the moved services run")

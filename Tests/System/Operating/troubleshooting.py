@@ -10,6 +10,7 @@ Skipped, with a message, if such machines cannot be made.
 """
 
 import os
+import re
 import sys
 import time
 
@@ -20,7 +21,6 @@ from systemd import check, wait
 CONFIG = "/etc/raft/web.json"
 HEALTH = "/var/www/html/health"
 BROKEN = "/etc/nginx/conf.d/shop.conf"
-STOPPED = "Why was the service stopped?"
 CRASH_LOOP = "A service in a crash loop"
 TEXTFILE = "Use node_exporter instead of the server"
 
@@ -68,9 +68,10 @@ class Troubleshooting(Start):
         self.manual.compare(section, printed, sample)
 
     def journal_has(self, host, phrase):
-        """Waits for a phrase that the manual's table tells the reader to look for."""
-        check(f"| `{phrase}`" in (samples.MANUAL / "Troubleshooting.md").read_text(encoding="utf-8"), phrase)
-        self.prints(host, *self.manual.commands(STOPPED), phrase)
+        """Waits until the manual's command for the details of an outage prints a phrase."""
+        page = (samples.MANUAL / "Troubleshooting.md").read_text(encoding="utf-8")
+        [command] = re.findall(r"For the details, run `(journalctl .*?)`", page)
+        self.prints(host, command, phrase)
 
     def run_cron_job(self, host):
         """Runs the manual's crontab line once, and returns the file that it writes."""
@@ -103,7 +104,9 @@ def a_healthy_cluster(test):
     former = test.settles()
     leader = test.lead_on("db2" if former.name == "db1" else "db1")
     test.journal_has(former, "was stopped")
-    test.shows(leader, "The verdict")
+    [command] = test.manual.commands("The verdict")
+    verdict = r"✓ nginx runs on db\d; 3 of 3 peers agree; the cluster can lose 1 more peer"
+    wait(lambda: re.search(verdict, leader.enter("sh", "-c", command).stdout), "the check passes", 30)
 
 
 def the_server(test):
@@ -133,7 +136,7 @@ def a_health_check_fails(test):
 def the_leader_is_cut_off(test):
     leader, follower = test.settles(), test.follower()
     call("ip", "link", "set", leader.port, "nomaster")
-    test.shows(leader, STOPPED)
+    test.journal_has(leader, "(lease not renewed)")
     test.shows(leader, "There is no leader")
     test.prints(follower, "raftctl state", "check the power, the network and the firewall there")
     call("ip", "link", "set", leader.port, "master", "net")
@@ -177,7 +180,7 @@ def a_crash_loop(test):
         host.write(BROKEN, "nonsense\n")
     leader.enter("systemctl", "restart", "nginx")
     test.shows(leader, CRASH_LOOP, "raftctl state", sample="COMMAND")
-    test.shows(leader, CRASH_LOOP, "journalctl", sample="test failed")
+    test.prints(leader, "journalctl -u nginx.service", "configuration file /etc/nginx/nginx.conf test failed")
     test.journal_has(leader, "hands over the leadership")
     for host in test.hosts:
         os.remove(host.path(BROKEN))

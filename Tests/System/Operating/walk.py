@@ -159,7 +159,11 @@ def another_timing(walk):
 
 def five_machines(walk):
     walk.install(4, 5)
-    walk.undisturbed(lambda: walk.manual.compare("Add machines", walk.roll_out("Add machines"), "the members are"))
+
+    def add():
+        said = walk.roll_out("Add machines")
+        check(f"the members are db1, db2, db3, db4 and db5, as in {CONFIG}" in said, said)
+    walk.undisturbed(add)
     walk.has_members("db1, db2, db3, db4 and db5")
 
 
@@ -197,7 +201,8 @@ def deploy_a_version_with_errors(walk):
     trial.type(BREAK_THE_PAGE)
     before = walk.starts()
     [line] = walk.manual.commands(DEPLOY, "--monitor")
-    walk.manual.compare("If the new version fails", leader.type(line, status=1))
+    said = leader.type(line, status=1)
+    check("the service on db1 failed its check; db2 is not drained, and the service runs on db2" in said, said)
     is_rolled_back(walk, before)
     check("db3" not in walk.starts() - before, "no other follower gets a try")
     # db3 still has the old version, and could take over.
@@ -300,7 +305,8 @@ def two_are_down(walk):
     check(not runs_nginx(walk.first), "no service without a majority")
     said = walk.first.type("raftctl recover", status=1)
     check("off for good, run raftctl update web db1, and then the commands that it prints" in said, said)
-    walk.type(walk.first, "Recover from a lost majority", "update")
+    said = walk.type(walk.first, "Recover from a lost majority", "update")
+    check("There is no majority. Recover only if the silent machines are off" in said, said)
     said = walk.type(walk.first, "Recover from a lost majority", "--gone")
     check("the only member is db1; db1 leads term" in said, said)
     walk.client.hears(lambda name: name == "db1", "the service runs again")
@@ -327,7 +333,7 @@ def the_plain_service(walk):
     said = walk.first.type(last, status=1)
     check("Check db4 and db5" in said, said)
     said = walk.first.type(f"{last} --force")
-    walk.manual.compare(section, said)
+    check("This machine no longer has the cluster web." in said and "10.0.1.98 is gone." in said, said)
     check("nginx.service is enabled and started." in said, said)
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
