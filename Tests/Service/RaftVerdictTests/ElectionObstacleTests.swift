@@ -42,6 +42,20 @@ struct ElectionObstacleTests {
         }
     }
 
+    @Test("a voter whose log is ahead counts only for itself, even if it is a witness")
+    func newerLog() throws {
+        let newer = LogPosition(term: Term(4), index: LogIndex(1))
+        try firstMessage.gives(split, of: 5) {
+            divide(&$0, into: [1, 2], [1, 3], [4], [5])
+            $0[1].lastLog = newer
+        }
+        try firstMessage.gives(wait, silent: [1]) {
+            $0.loseLeader()
+            $0[2].priority = 0
+            $0[2].lastLog = newer
+        }
+    }
+
     @Test("a missing vote is named first, with the step that restores it")
     func missingVote() throws {
         func withholdVote(_ reports: inout [StateReport]) {

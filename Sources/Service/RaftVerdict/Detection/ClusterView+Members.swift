@@ -55,15 +55,23 @@ extension ClusterView {
 
     /// What keeps the members that answer from electing a leader, or `nil` if nothing is known to.
     ///
-    /// A candidate needs the votes of a majority, so it has to reach that many peers that may vote.
+    /// A candidate has to reach a majority of peers that may vote, and whose logs are not ahead of
+    /// its own.
+    ///
     /// Suppose that peer 1 is dead, and that peer 3 has a new disk. Two of three peers answer, but
     /// peer 3 does not vote until it has heard from peer 1, and no amount of waiting will help.
     var electionObstacle: ElectionObstacle? {
         let answering = reports.filter { members.contains($0.id) }
         let voters = answering.filter { $0.mayVote != false && !$0.isDiskHung }
-        let candidates = voters.filter(\.isWillingToLead)
+        let willing = voters.filter(\.isWillingToLead)
+        // Even an unwilling peer stands for election if it has entries that a candidate lacks.
+        let candidates = voters.filter { voter in
+            voter.isWillingToLead
+                || willing.contains { $0.lastLog < voter.lastLog && !$0.isCutOff(from: voter) }
+        }
         let canWin = candidates.contains { candidate in
-            voters.count { !candidate.isCutOff(from: $0) } >= quorum
+            voters.count { !candidate.isCutOff(from: $0) && $0.lastLog <= candidate.lastLog }
+                >= quorum
         }
         if canWin { return nil }
         if voters.count < quorum {
