@@ -154,6 +154,17 @@ def a_file_of_five_peers_starts_five_or_fewer(checkout):
     checkout.await_healthy(3)
 
 
+def a_resized_cluster_starts_again_with_its_data_under_its_new_size(checkout):
+    checkout.script(4)
+    checkout.script("stop")
+    checkout.script(3)
+    checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    checkout.script("resize", 4)
+    checkout.script("stop")
+    checkout.script(4)
+    check(checkout.raftctl("get", "colour", "--timeout", "10s") == "blue", "the cluster that ran last continues")
+
+
 def a_failed_resize_can_be_repeated(checkout):
     checkout.script()
     obstacle = checkout.directory / ".run/data/test-3/4"
@@ -614,6 +625,7 @@ esac
 def main():
     for test in (plain_raftctl_sees_the_cluster_until_it_is_stopped,
                  a_file_of_five_peers_starts_five_or_fewer,
+                 a_resized_cluster_starts_again_with_its_data_under_its_new_size,
                  a_failed_resize_can_be_repeated,
                  the_store_survives_the_loss_of_one_data_directory,
                  the_first_peers_start_again_after_resizes_have_replaced_them,

@@ -78,19 +78,41 @@ extension Command {
     /// Prints the directory for the peers' data, which a cluster keeps from one start to the next.
     ///
     /// The data includes the membership, so peers with other ids get a directory of their own. The
-    /// script records the ids in the file `members` there.
+    /// script records the ids in the file `members` there. A directory is named after the size at
+    /// the first start, so the data of three peers that were resized to five is still in `demo-3`.
     static let chooseData = Command(forScript: "data", "choose the data directory") { context in
         let file = try context.loadScriptFile()
-        let first = ".run/data/\(file.configuration.cluster)-\(file.size)"
+        let prefix = ".run/data/\(file.configuration.cluster)-"
+        let ids = Set(file.configuration.peers.map(\.id.description))
+        let withSameMembers = FileUtilities.paths(matching: prefix + "[345]*").filter { directory in
+            // The pattern also matches the data of another cluster, such as one named demo-3.
+            !directory.dropFirst(prefix.count).contains("-")
+                && recordedMembers(in: directory).map(Set.init) == ids
+        }
+        if let latest = withSameMembers.max(by: { lastUse(of: $0) < lastUse(of: $1) }) {
+            return [latest]
+        }
+        let first = prefix + "\(file.size)"
         var directory = first
         var number = 1
-        while let bytes = try? FileUtilities.read("\(directory)/members", atMost: 1_024) {
-            let members = String(systemBytes: bytes).split(whereSeparator: \.isWhitespace)
-            if file.canContinue(fromMembers: members.map(String.init)) { break }
+        while let members = recordedMembers(in: directory), !file.canContinue(fromMembers: members)
+        {
             number += 1
             directory = "\(first).\(number)"
         }
         return [directory]
+    }
+
+    private static func recordedMembers(in directory: String) -> [String]? {
+        let bytes = try? FileUtilities.read("\(directory)/members", atMost: 1_024)
+        return bytes.map {
+            String(systemBytes: $0).split(whereSeparator: \.isWhitespace).map(String.init)
+        }
+    }
+
+    /// Returns when the script last started or resized the cluster of a data directory.
+    private static func lastUse(of directory: String) -> Int {
+        FileUtilities.modificationTime(of: "\(directory)/members") ?? 0
     }
 }
 
