@@ -67,9 +67,13 @@ struct IdentityCheck {
     // MARK: Copies
 
     /// The commands that take the cluster off a machine whose data directory is a copy.
+    ///
+    /// They move the files and not the directory, which may be a mount point.
     private var commandsToClearCopy: String {
         let data = state.paths.dataDirectory
-        return "raftctl leave \(name) && mv \(data) \(data).copy && raftctl leave \(name) --undo"
+        let copy = "\(data).undone/copy"
+        return "raftctl leave \(name) && mkdir -p -m 700 \(copy) && find \(data)/ -mindepth 1 "
+            + "-maxdepth 1 -exec mv -t \(copy) {} + && raftctl leave \(name) --undo"
     }
 
     /// The note for `leave --undo`, unless an address shows that this machine is the original.
