@@ -67,6 +67,13 @@ struct SwarmTests {
         #expect(cluster.statistics[.badVerdicts] > 0)
     }
 
+    @Test("the verdict does not advise waiting for a peer that has lost its log")
+    func lostLog() {
+        var simulation = Simulation(peers: 2, seed: 31_280_019)
+        simulation.checksVerdict = true
+        #expect(simulation.run().violations == [])
+    }
+
     @Test("some seeds have the narrowest range of timeouts, also with distant peers")
     func narrowTimeouts() {
         let narrow = (UInt64(0)..<200).map { Settings.swarmTest(peers: 5, seed: $0) }.filter {

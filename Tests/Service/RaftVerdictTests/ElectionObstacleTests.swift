@@ -75,10 +75,29 @@ struct ElectionObstacleTests {
             $0.changeAll { $0.members = [] }
         }
         try firstMessage.gives(
-            "none of the peers that may vote would lead: if that lasts, see the log of raftd there"
+            "no peer that would lead has both its vote and its log: if that lasts, see the log of raftd there"
         ) {
             withholdVote(&$0)
             for index in 0...1 { $0[index].priority = 0 }
+        }
+    }
+
+    @Test("a peer that has lost entries votes only for a peer that has them, and cannot lead")
+    func lostEntries() throws {
+        let entry = LogPosition(term: Term(4), index: LogIndex(1))
+        func loseEntry(_ reports: inout [StateReport]) {
+            reports.loseLeader()
+            reports[0].lastLog = entry
+            reports[2].lostEntry = entry
+        }
+        try firstMessage.gives(wait, silent: [2], after: loseEntry)
+        try firstMessage.gives(
+            noVote + "bring back peer 1, or see raftctl recover if that is impossible", silent: [1],
+            after: loseEntry)
+        try Question(text: { "\($0.electionObstacle == .noCandidate)" }).gives("true", silent: [2])
+        {
+            loseEntry(&$0)
+            $0[0].priority = 0
         }
     }
 

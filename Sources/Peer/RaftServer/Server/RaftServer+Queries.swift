@@ -269,6 +269,9 @@ extension RaftServer {
             key: authentication.signingKey.map { "\($0)" })
         report.hasLeaderGivenWay = node.hasLeaderGivenWay
         report.hasLostLeader = node.leader != nil && !node.isLeader && !node.isLeaderAlive(at: now)
+        if node.leader == nil, let needed = node.durable.votingRights?.log, needed > node.log.last {
+            report.lostEntry = needed
+        }
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
@@ -318,7 +321,10 @@ extension StateReport {
     /// The first five only shorten a text or drop hints, which cannot mislead a client. From the
     /// sixth step on, the report is marked with `isShortened`.
     fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
-        { $0.hasLostLeader = false },
+        {
+            $0.hasLostLeader = false
+            $0.lostEntry = nil
+        },
         { $0.command?.unitFailure = nil },
         { $0.command?.unit = nil },
         { $0.reloadError = $0.reloadError?.truncated(toBytes: 120) },

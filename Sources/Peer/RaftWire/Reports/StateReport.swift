@@ -58,6 +58,12 @@ package struct StateReport: Hashable, Sendable {
     /// The term and index of the last entry in the peer's log.
     package var lastLog: LogPosition
 
+    /// The entry that a candidate needs for this peer's vote, if the peer has lost that entry.
+    ///
+    /// Such a peer cannot stand for election itself. The value is reported only while the peer has
+    /// no leader to restore its log, and not by earlier releases.
+    package var lostEntry: LogPosition?
+
     /// The reason for the most recent change of leader, or `nil` if the peer does not know.
     ///
     /// This is usually the raw value of an `ElectionCause`, or an unknown value from a later
@@ -316,6 +322,9 @@ extension StateReport: ReplyBody {
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
         hasLostLeader = try fields.flagIfPresent("leaderLost")
+        if fields.contains("lostIndex") {
+            lostEntry = try fields.logPosition("lostTerm", "lostIndex")
+        }
         isDrained = try fields.flagIfPresent("drained")
         isRemoved = try fields.flagIfPresent("removed")
         isPaused = try fields.flagIfPresent("paused")
@@ -362,6 +371,7 @@ extension StateReport: ReplyBody {
         fields.writeIfPresent(cause, "cause")
         fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
         fields.writeIfSet(hasLostLeader, "leaderLost")
+        if let lostEntry { try fields.writeLogPosition(lostEntry, "lostTerm", "lostIndex") }
         try fields.writeIfPresent(lease, "lease")
         fields.writeIfSet(reportsLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")

@@ -2,16 +2,6 @@ package import Raft
 internal import RaftClient
 package import RaftWire
 
-/// A reason why waiting will not bring a leader, although a majority of the members answers.
-enum ElectionObstacle: Hashable, Sendable {
-    /// The peers that may vote are no majority.
-    case tooFewVoters(abstaining: [NodeID])
-    /// None of the peers that may vote is willing to lead.
-    case noCandidate
-    /// No candidate reaches enough of the peers that may vote.
-    case cutPaths
-}
-
 // Checks that there is one cluster with one leader, and that its members are the peers listed in
 // the cluster file.
 extension ClusterView {
@@ -51,33 +41,6 @@ extension ClusterView {
             reports.contains(where: { !$0.mayBootstrap })
         else { return nil }
         return Finding(.disksMissing)
-    }
-
-    /// What keeps the members that answer from electing a leader, or `nil` if nothing is known to.
-    ///
-    /// A candidate has to reach a majority of peers that may vote, and whose logs are not ahead of
-    /// its own.
-    ///
-    /// Suppose that peer 1 is dead, and that peer 3 has a new disk. Two of three peers answer, but
-    /// peer 3 does not vote until it has heard from peer 1, and no amount of waiting will help.
-    var electionObstacle: ElectionObstacle? {
-        let answering = reports.filter { members.contains($0.id) }
-        let voters = answering.filter { $0.mayVote != false && !$0.isDiskHung }
-        let willing = voters.filter(\.isWillingToLead)
-        // Even an unwilling peer stands for election if it has entries that a candidate lacks.
-        let candidates = voters.filter { voter in
-            voter.isWillingToLead
-                || willing.contains { $0.lastLog < voter.lastLog && !$0.isCutOff(from: voter) }
-        }
-        let canWin = candidates.contains { candidate in
-            voters.count { !candidate.isCutOff(from: $0) && $0.lastLog <= candidate.lastLog }
-                >= quorum
-        }
-        if canWin { return nil }
-        if voters.count < quorum {
-            return .tooFewVoters(abstaining: answering.filter { !voters.contains($0) }.map(\.id))
-        }
-        return candidates.isEmpty ? .noCandidate : .cutPaths
     }
 
     /// The findings about the membership, such as a second cluster with the same name or a

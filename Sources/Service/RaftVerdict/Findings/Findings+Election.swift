@@ -129,7 +129,9 @@ extension Wording {
                     + "few votes for a leader",
                 remedy: adviceToRestoreVotes)
         case .noCandidate:
-            Sentence("none of the peers that may vote would lead", remedy: adviceToRestoreVotes)
+            Sentence(
+                "no peer that would lead has both its vote and its log",
+                remedy: adviceToRestoreVotes)
         case .cutPaths:
             Sentence(
                 "too few peers reach each other to elect a leader",
