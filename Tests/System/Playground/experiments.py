@@ -66,7 +66,8 @@ def a_write_arrives_reaches_a_majority_and_is_committed(viewer):
     uncommitted = [f"entry 1, term {term}, not committed"]
     check(step("adds it to its log") == [uncommitted if peer == leader else [] for peer in viewer.peers], "it arrives")
     unknown = [f"entry 1, term {term}, does not know yet whether entry 1 is committed"]
-    check(step("which is a majority").count(unknown) > len(viewer.peers) / 2, "a majority has it, but nobody knows")
+    rows = step("which is a majority")
+    check(rows.count(unknown) > len(viewer.peers) / 2, f"a majority has it, but nobody knows: {rows}")
     check(step("is committed")[leader - 1] == [f"entry 1, term {term}, committed"], "the leader commits it")
     each_step_can_be_read_and_stays_below_the_next(viewer)
 
@@ -77,6 +78,24 @@ def each_step_can_be_read_and_stays_below_the_next(viewer):
     for text, (start, end) in zip(steps[:-1], itertools.pairwise(times), strict=True):
         check(end - start > 1000 * len(text.split()) / 7, f"only {end - start} ms for: {text}")
     check(viewer.sentences() == steps[::-1], viewer.sentences())
+
+
+def a_slow_followers_reply_does_not_reveal_the_commit_early(viewer):
+    def record(at, sender, receiver, says, is_committed):
+        entry = {"index": 1, "term": 1, "write": 1, "isCommitted": is_committed}
+        return {"at": at, "from": sender, "to": receiver, "log": {"commit": 0, "entries": [entry]},
+                "datagram": json.dumps({"rpc": "AppendEntries", "seq": 7, **says})}
+    request = {"args": {"term": 1, "entries": [{"index": 1, "term": 1}]}}
+    reply = {"reply": {"term": 1, "success": True, "matchIndex": 1}}
+    # Peer 3 replies after the leader has reported the commit, but its arrow is drawn beside that of peer 2.
+    records = [record(1_000, 1, 2, request, False), record(1_001, 1, 3, request, False),
+               record(2_000, 2, 1, reply, False), record(200_000, 3, 1, reply, True)]
+    logs = viewer.browser.run(f"""(() => {{
+        const recording = new ObservedRecording(player.playground.settings, {{ isReplay: false }});
+        recording.load({json.dumps(records)}, false);
+        return recording.logsAt(2001);
+    }})()""")
+    check([entry["isCommitted"] for log in logs for entry in log["entries"]] == [False] * 3, logs)
 
 
 def lost_arrows_end_on_their_senders_side(viewer):
@@ -278,6 +297,7 @@ def a_button_that_cannot_work_is_disabled_and_says_why(viewer):
 
 if __name__ == "__main__":
     run_with_three_and_five_peers(
+        a_slow_followers_reply_does_not_reveal_the_commit_early,
         a_write_arrives_reaches_a_majority_and_is_committed, the_minoritys_write_is_never_confirmed_and_is_replaced,
         a_split_vote_is_a_real_tie_and_can_be_replayed, a_peer_with_an_old_log_is_refused_in_the_pre_vote,
         a_frozen_peer_and_an_odd_voter_do_not_break_the_tie, a_small_window_covers_no_button,

@@ -130,6 +130,7 @@ function placeArrows(items, { isReplay, latency }) {
     const isStep = isReplay && (datagram.says.rpc !== "AppendEntries" || termOf(datagram) === winningTerm);
     if (!isStep && datagram.at - broadcasts.get(key) < BROADCAST_TIME) {
       datagram.at = broadcasts.get(key);
+      if (datagram.isNewWrite) datagram.log &&= logBeforeCommit(datagram);
       continue;
     }
     broadcasts.set(key, datagram.at);
@@ -139,4 +140,16 @@ function placeArrows(items, { isReplay, latency }) {
     departures.push({ at: datagram.at, width: latency * (needsRoom ? 3 : 1) });
   }
   return departures;
+}
+
+/** Returns the log in a datagram of a new write, as it was before that write was committed.
+
+    A slow follower may reply after the commit. Its arrow is drawn beside the first reply, where nothing is committed. */
+function logBeforeCommit(datagram) {
+  const { index } = (datagram.request ?? datagram).entries.at(-1);
+  const { commit, entries } = datagram.log;
+  return {
+    commit: Math.min(commit, index - 1),
+    entries: entries.map((entry) => (entry.index < index ? entry : { ...entry, isCommitted: false })),
+  };
 }
