@@ -60,7 +60,7 @@ struct OutageTests {
                 ]
             )
         }
-        timeline.add(ReportedOutages(replies, clock), MachineNames(configuration), clock)
+        timeline.add(MergedOutages(replies, clock), MachineNames(configuration), clock)
         return timeline
     }
 
@@ -162,7 +162,7 @@ struct OutageTests {
             term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0),
             gaps: [.init(.lostGuard, from: .seconds(2), until: .seconds(3))])
         var timeline = LeaderTimeline([.init(peer: NodeID(1), changes: [change], hasService: true)])
-        timeline.add(ReportedOutages([], clock), MachineNames(configuration), clock)
+        timeline.add(MergedOutages([], clock), MachineNames(configuration), clock)
         let json = timeline.outagesJSON(at: clock.now, clock: clock.timestamp)
         #expect(
             json.contains(#""milliseconds":1000,"is":"atLeast","isOver":true,"cause":"lostGuard""#))

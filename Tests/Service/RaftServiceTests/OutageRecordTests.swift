@@ -157,7 +157,7 @@ struct OutageRecordTests {
             owner: saved.owner + difference, lastUpdate: saved.lastUpdate, records: saved.records)
         let rig = restart(from: found, at: Self.date + .seconds(60))
         let record = try #require(saved.records.first)
-        #expect(rig.server.peer.outages.log.records.first == (difference == 0 ? record : nil))
+        #expect(rig.server.peer.outages.records.first == (difference == 0 ? record : nil))
     }
 
     private func record(_ number: Int, _ cause: Outage.Cause, endingAt seconds: Int) -> OutageRecord

@@ -16,12 +16,14 @@ struct OutageLog: Hashable, Sendable {
         records.removeAll { $0.outage.id == record.outage.id }
         records.append(record)
         if records.count > Self.capacity { records.removeFirst() }
+        assert(records.count <= Self.capacity, "one record makes room for one")
     }
 
     /// Returns the record that a leader keeps for an outage that it has just ended.
     ///
     /// Only leaders fold, so that all peers have the same records.
     func folding(_ new: OutageRecord) -> OutageRecord {
+        assert(new.repeats == 0, "a leader ends one outage at a time")
         let outage = new.outage
         let similar = records.filter { $0.outage.reason.cause == outage.reason.cause }
         let recent = similar.count { new.startDate - $0.endDate < .seconds(3_600) }

@@ -22,24 +22,28 @@ struct OutageTracker: Hashable, Sendable {
     /// The last period in which this leader took no step, as when its machine was frozen.
     private var lastStall: Range<Instant>?
     /// When this peer was last seen to have neither a leader nor a majority.
-    var lastTimeWithoutMajority: Instant?
+    private var lastTimeWithoutMajority: Instant?
 
     init(of id: NodeID, at now: Instant) {
         let start = LeaderTime(.zero, sequence: 0)
-        let idle = Outage(.init(.idle, on: nil), id: start, bound: .atLeast)
-        latest = Availability(idle, from: id, at: start)
+        // If the first start fails, nobody knows for how long the service was down before.
+        let notDue = Outage(.init(.idle, on: nil), id: start, bound: .atLeast)
+        latest = Availability(notDue, from: id, at: start)
+        // This holds until a peer that has kept running says otherwise.
         latest.wereAllPeersDown = true
         updateTime = now
     }
 
     var time: LeaderTime { latest.time }
-    var isUp: Bool { latest.outage == nil }
+    var isUp: Bool { latest.state == .up }
 
     func availability(at now: Instant) -> Availability {
         var availability = latest
         availability.age += now - updateTime
         return availability
     }
+
+    mutating func markWithoutMajority(at now: Instant) { lastTimeWithoutMajority = now }
 
     mutating func replace(with availability: Availability, at now: Instant) {
         latest = availability
@@ -57,7 +61,8 @@ struct OutageTracker: Hashable, Sendable {
             // The factor allows for clocks that run at different rates.
             merged.age = max(other.age, own.age - max(.zero, other.time - own.time) * 2)
         }
-        // A killed leader may have saved a later statement, which knows nothing of its death.
+        // A peer learns of a killed leader from its last will. That leader may have saved a later
+        // statement, and return with it, so the cause must survive even if the statement does not.
         let hasDied = [own, other].contains {
             $0.isFromLastWill && $0.time.term == merged.time.term
         }
@@ -89,7 +94,8 @@ struct OutageTracker: Hashable, Sendable {
     }
 
     /// Brings a leader's own statement up to date, and takes over the outage if it is newly elected.
-    mutating func lead(_ node: borrowing RaftNode, at now: Instant) {
+    mutating func lead(_ node: RaftNode, at now: Instant) {
+        assert(node.isLeader, "only a leader makes statements")
         if time.term != node.durable.term {
             let outage = outageWithoutLeader(endedBy: node.cause, node.timing, at: now)
             let start = LeaderTime(node.durable.term, sequence: 0)
@@ -98,9 +104,10 @@ struct OutageTracker: Hashable, Sendable {
             lastStall = updateTime..<now
         }
         renewStatement(of: node, at: now)
+        assert(time.term == node.durable.term, "a leader's statement is of its own term")
     }
 
-    private mutating func renewStatement(of node: borrowing RaftNode, at now: Instant) {
+    private mutating func renewStatement(of node: RaftNode, at now: Instant) {
         latest.outage?.length += latest.age + (now - updateTime)
         latest.time = LeaderTime(time.term, sequence: node.sequenceNumber(at: now))
         latest.age = .zero
@@ -115,101 +122,99 @@ struct OutageTracker: Hashable, Sendable {
         let isHandOver = election == .leadershipTransfer
         var outage = isHandOver ? last.outageAfterHandOver : last.outageIfLeaderIsLost
         outage.length += last.age
-        guard !isHandOver, outage.reason.cause != .idle else { return outage }
+        guard !isHandOver, outage.isDue else { return outage }
 
         let loss = Outage.Reason(election == .refused ? .died : .silent, on: last.leader)
-        // A second candidate can replace a new leader before its first heartbeat has arrived.
-        let isReplaced =
-            election == .deposed || (loss.cause == .silent && last.age < timing.heartbeatInterval)
+        let isolation = timeWithoutMajority(during: outage, timing, at: now)
         if last.wereAllPeersDown {
             outage.wereAllPeersDown = true
         } else if outage.reason == .init(.silent, on: last.leader) {
             outage.reason = loss
-        } else if !isReplaced, !last.hasAnnouncedDeparture, !last.isFromLastWill {
+        } else if last.hasLeaderVanished(before: election, timing) {
             // The lost leader may have started the service before it could say so.
             outage.markLength(as: .atMost)
-            outage.laterFailure = outage.laterFailure ?? loss
+            // Without a majority, the followers may have been the ones that left.
+            if isolation == .zero { outage.laterFailure = outage.laterFailure ?? loss }
         }
-        // A leader that has lost its lease lacked a majority even before it stepped down.
-        let hasLostLease = outage.reason.cause == .lease && outage.id.term == last.time.term
-        let timeInDoubt = hasLostLease ? outage.length : last.age
-        let isolation = lastTimeWithoutMajority.map { timeInDoubt - (now - $0) } ?? .zero
-        // Followers do not hear each other, so every election begins without a majority.
-        guard isolation > timing.majoritySilence else { return outage }
         outage.timeWithoutMajority += isolation
-        // Do not blame the lost leader, because its followers may have been the ones that left.
-        outage.laterFailure = last.outage?.laterFailure
         return outage
+    }
+
+    /// Returns for how long this peer has lacked a majority since the last statement.
+    private func timeWithoutMajority(during outage: Outage, _ timing: Timing, at now: Instant)
+        -> Duration
+    {
+        guard let lastTimeWithoutMajority else { return .zero }
+        // A leader that has lost its lease lacked a majority even before it stepped down.
+        let hasLostLease = outage.reason.cause == .lease && outage.id.term == time.term
+        let timeInDoubt = hasLostLease ? outage.length : availability(at: now).age
+        let isolation = timeInDoubt - (now - lastTimeWithoutMajority)
+        // Followers do not hear each other, so every election begins without a majority.
+        return isolation > timing.majoritySilence ? isolation : .zero
     }
 
     /// Begins an outage of this peer's service, or adds a cause to the current one.
     mutating func markDown(
         _ cause: Outage.Cause, since start: Instant, isFromFailedCheck: Bool,
-        on node: borrowing RaftNode, at now: Instant
+        on node: RaftNode, at now: Instant
     ) {
+        assert(cause != .idle, "a run is always due")
+        defer { assert(!isUp, "a report of a failure never leaves the service up") }
         let reason = Outage.Reason(cause, on: node.id)
-        guard var outage = latest.outage, outage.reason.cause != .idle else {
-            if !isUp, cause.isPlanned || cause == .ended { return }
+        let isFailure = !cause.isPlanned && cause != .ended
+        switch latest.state {
+        case .up, .notDue:
+            guard isUp || isFailure else { return }
             renewStatement(of: node, at: now)
-            var outage = Outage(reason, id: time, bound: latest.outage?.bound)
-            var start = start
-            if cause == .lease, let stall = lastStall, start < stall.upperBound {
-                // The service may have stood still too, long before its lease ran out.
-                outage.reason.cause = .silent
-                outage.markLength(as: .atMost)
-                start = min(start, stall.lowerBound)
-            }
-            outage.length = now - max(start, upSince)
-            outage.isFromFailedCheck = isFromFailedCheck
-            latest.outage = outage
-            return
+            beginOutage(for: reason, since: start, at: now)
+            latest.outage?.isFromFailedCheck = isFromFailedCheck
+        case .unexplained where !cause.isPlanned || cause == .shutdown:
+            latest.outage?.reason = reason
+        case .unexplained, .down:
+            guard isFailure || isFromFailedCheck else { return }
+            let failure = isFailure ? reason : .init(.check, on: node.id)
+            let term = time.term
+            latest.outage?.addLaterFailure(failure, in: term)
         }
-        if isExplanationPending, !cause.isPlanned || cause == .shutdown {
-            outage.reason = reason
-        } else if !cause.isPlanned, cause != .ended {
-            outage.addLaterFailure(reason, in: time.term)
-        } else if isFromFailedCheck {
-            outage.addLaterFailure(.init(.check, on: node.id), in: time.term)
-        }
-        latest.outage = outage
     }
 
-    /// Whether this leader's run has ended, and its guard has not said why, as during the cleanup.
-    private var isExplanationPending: Bool {
-        latest.outage?.reason.cause == .ended && latest.outage?.id.term == time.term
+    private mutating func beginOutage(
+        for reason: Outage.Reason, since start: Instant, at now: Instant
+    ) {
+        var outage = Outage(reason, id: time, bound: latest.outage?.bound)
+        var start = start
+        if reason.cause == .lease, let stall = lastStall, start < stall.upperBound {
+            // The service may have stood still too, long before its lease ran out.
+            outage.reason.cause = .silent
+            outage.markLength(as: .atMost)
+            start = min(start, stall.lowerBound)
+        }
+        outage.length = now - max(start, upSince)
+        latest.outage = outage
     }
 
     /// Marks the length as a bound, because a run was stopped before its first check.
     mutating func markPossiblyUp() { latest.outage?.markLength(as: .atMost) }
 
     /// Takes back the outage of a command that turns out to have finished its work.
-    mutating func markResting() { if isExplanationPending { latest.outage = nil } }
+    mutating func markResting() { if latest.state == .unexplained { latest.outage = nil } }
 
     /// Ends this leader's outage, and returns it if it is worth a record.
     mutating func markUp(since end: Instant) -> Outage? {
         guard var outage = latest.outage.take() else { return nil }
         upSince = end
         outage.length = .milliseconds(max(0, (outage.length + (end - updateTime)).milliseconds))
-        return outage.reason.cause == .idle ? nil : outage
+        return outage.isDue ? outage : nil
     }
 }
 
 extension Availability {
-    /// Whether the outage itself explains why its leader is no longer heard.
-    fileprivate var hasAnnouncedDeparture: Bool {
-        guard let reason = outage?.reason, reason.peer == leader else { return false }
-        return [.stopped, .shutdown, .lease, .network, .steppedDown].contains(reason.cause)
-    }
-
-    fileprivate var isFromLastWill: Bool { outage?.reason.cause == .died && outage?.id == time }
-
-    fileprivate var outageIfLeaderIsLost: Outage {
-        outage ?? Outage(.init(.silent, on: leader), id: time, bound: .atMost)
-    }
-
-    /// A leader hands over without an outage only while its command rests.
-    fileprivate var outageAfterHandOver: Outage {
-        outage ?? Outage(.init(.idle, on: leader), id: time)
+    /// Returns whether the leader that made this statement was lost without a known reason.
+    fileprivate func hasLeaderVanished(before election: ElectionCause?, _ timing: Timing) -> Bool {
+        // A second candidate can replace a new leader before its first heartbeat has arrived.
+        let isReplaced =
+            election == .deposed || (election != .refused && age < timing.heartbeatInterval)
+        return !isReplaced && !hasAnnouncedDeparture && !isFromLastWill
     }
 }
 

@@ -1,41 +1,7 @@
 package import Raft
 package import RaftWire
 
-/// What a peer knows about the outages of the service, for `raftctl history`.
-///
-/// No election, hand-over or start reads any of this.
-struct OutageHistory: Hashable, Sendable {
-    var tracker: OutageTracker
-    var log = OutageLog()
-    var exchange = AvailabilityExchange()
-    var file: HistoryFileState
-    fileprivate var electionTime = Instant.zero
-    fileprivate var awaitsFirstCheck = false
-    /// The outages that this leader has ended in the current step.
-    fileprivate var unannounced: [OutageRecord] = []
-
-    init(of id: NodeID, restoring saved: SavedHistory?, at now: Instant) {
-        tracker = OutageTracker(of: id, at: now)
-        file = HistoryFileState(owner: saved?.owner, restored: saved)
-        for record in saved?.records ?? [] { log.append(record) }
-    }
-
-    /// The finished outages, as this peer reports and saves them.
-    var records: [OutageRecord] { log.records.map(file.correctingPowerCut) }
-}
-
-/// What the service's clients get from this peer's run.
-package enum RunAvailability: Hashable, Sendable {
-    case up(since: Instant)
-    case down(Outage.Cause, since: Instant, isFromFailedCheck: Bool)
-    /// The run is active, and its first check will show whether it is up.
-    case unchecked
-    /// A check has failed, but that is no outage yet.
-    case doubtful
-    /// A command without a health check has exited with 0.
-    case resting
-}
-
+// Feeds the `OutageHistory` with the peer's steps, runs and messages.
 extension RaftServer {
     /// Whether the cluster has a service, or a library's peer has work.
     var tracksOutages: Bool {
@@ -43,9 +9,7 @@ extension RaftServer {
     }
 
     mutating func advanceOutageAsLeader(at now: Instant) {
-        guard node.isLeader, tracksOutages else { return }
-        if outages.tracker.time.term != node.durable.term { outages.electionTime = now }
-        outages.tracker.lead(node, at: now)
+        if node.isLeader, tracksOutages { outages.advanceAsLeader(node, at: now) }
     }
 
     mutating func beginOutageStep(at now: Instant) {
@@ -53,40 +17,71 @@ extension RaftServer {
         advanceOutageAsLeader(at: now)
         guard !node.hasRecentLeaderContact(at: now) else { return }
         let heard = peers.peersHeard(since: now - node.timing.majoritySilence) + [node.id]
-        if !node.membership.isQuorum(where: heard.contains) {
-            outages.tracker.lastTimeWithoutMajority = now
+        if !node.membership.isQuorum(where: heard.contains) { outages.markWithoutMajority(at: now) }
+    }
+
+    mutating func finishOutageStep(_ step: inout ServerStep) {
+        guard tracksOutages else { return }
+        let ended = outages.takeUnannouncedRecords()
+        if !ended.isEmpty {
+            step.log(ended.map(LogLine.outageEnded))
+            // This leader may not live to send its next heartbeat.
+            probeOtherMembers(&step)
+        }
+        for peer in outages.followersMissingUpdate(of: node, at: step.now) {
+            sendProbe(to: peer, &step)
+        }
+        outages.updateOwner(from: node, at: step.now)
+        if let history = outages.takeDueSave(on: node, wallClock, at: step.now) {
+            step.output.actions.history = history
         }
     }
 
     mutating func recordRun(_ availability: RunAvailability, in term: Term, at now: Instant) {
         leaderHistory.recordRun(availability, of: node.id, in: term)
-        defer { outages.awaitsFirstCheck = availability == .unchecked }
-        if outages.tracker.time.term != term { advanceOutageAsLeader(at: now) }
-        guard outages.tracker.time.term == term else { return }
-        switch availability {
-        case .unchecked, .doubtful: break
-        case .resting: outages.tracker.markResting()
-        case .down(let cause, let start, let isFromFailedCheck):
-            if outages.awaitsFirstCheck, cause.isPlanned { outages.tracker.markPossiblyUp() }
-            outages.tracker.markDown(
-                cause, since: start, isFromFailedCheck: isFromFailedCheck, on: node, at: now)
-        case .up(let end):
-            guard node.isLeader, let outage = outages.tracker.markUp(since: end) else { return }
-            var record = OutageRecord(
-                outage, endDate: wallClock.date(at: end), term: term, leader: node.id)
-            record.electionDate = wallClock.date(at: outages.electionTime)
-            record.electionCause = node.cause
-            keepRecord(outages.log.folding(record))
-            outages.unannounced.append(addingAddresses(to: record))
-            outages.exchange.repeatUntil = now + AvailabilityExchange.repeatDuration
-        }
+        if !outages.isTracking(term) { advanceOutageAsLeader(at: now) }
+        guard let record = outages.recordRun(availability, in: term, on: node, wallClock, at: now)
+        else { return }
+        outages.addOwn(addingAddresses(to: record), at: now)
     }
 
-    mutating func keepRecord(_ record: OutageRecord) {
-        let known = outages.log.records.last { $0.outage.id == record.outage.id }
-        if let known, !record.supersedes(outages.file.correctingPowerCut(known)) { return }
-        outages.log.append(addingAddresses(to: record))
-        outages.file.hasUnsavedChange = true
+    /// Returns the update that goes with a message, if any.
+    mutating func availabilityUpdate(for envelope: Envelope, at now: Instant) -> AvailabilityUpdate?
+    { tracksOutages ? outages.update(for: envelope, from: node, wallClock, at: now) : nil }
+
+    /// Learns from a message whether the service is up, before the Raft node handles it.
+    mutating func receiveAvailability(
+        _ update: AvailabilityUpdate?, with message: Message, from peer: NodeID, sequence: UInt64,
+        at now: Instant
+    ) {
+        guard tracksOutages else { return }
+        if case .timeoutNow(let request) = message, request.isLeaderDead {
+            return outages.markDead(peer, in: request.term)
+        }
+        if let update, let record = update.latestRecord {
+            let clockDifference = wallClock.date(at: now) - update.date
+            outages.keep(addingAddresses(to: record.redated(by: clockDifference)))
+        }
+        outages.receive(
+            update?.availability, with: message, from: peer, sequence: sequence, on: node, at: now)
+    }
+
+    mutating func setWallClock(to date: Duration, at now: Instant) {
+        let jump = date - wallClock.date(at: now)
+        let isFirstReading = wallClock.date == .zero
+        wallClock = WallClockReading(date: date, readTime: now)
+        guard isFirstReading || abs(jump.milliseconds) > 1_000 else { return }
+        outages.updateOwner(from: node, at: now)
+        outages.setWallClock(to: date, by: jump, at: now)
+    }
+
+    func outagePage(at now: Instant) -> OutagePage {
+        outages.page(of: node, date: wallClock.date(at: now), at: now)
+    }
+
+    /// Returns what the file `history` should contain, or `nil` if this process has learned nothing.
+    package func historyToSave(at now: Instant) -> SavedHistory? {
+        tracksOutages ? outages.fileContents(wallClock, at: now) : nil
     }
 
     private func addingAddresses(to record: OutageRecord) -> OutageRecord {
@@ -101,38 +96,5 @@ extension RaftServer {
             record.addresses[peer] = address
         }
         return record
-    }
-
-    mutating func finishOutageStep(_ step: inout ServerStep) {
-        guard tracksOutages else { return }
-        if !outages.unannounced.isEmpty {
-            step.log(outages.unannounced.map(LogLine.outageEnded))
-            outages.unannounced = []
-            // This leader may not live to send its next heartbeat.
-            probeOtherMembers(&step)
-        }
-        sendUpdatesToBusyFollowers(&step)
-        forgetOutagesOfOtherCluster(at: step.now)
-        saveHistoryIfDue(&step)
-    }
-
-    func outagePage(at now: Instant) -> OutagePage {
-        let last = outages.tracker.availability(at: now)
-        var page = OutagePage(date: wallClock.date(at: now), time: last.time)
-        page.records = outages.records.reversed()
-        page.clusterID = node.record?.clusterID
-        page.awaitsFirstCheck = node.isLeader && outages.awaitsFirstCheck
-        var current = last.outage
-        if !node.hasRecentLeaderContact(at: now) {
-            current = outages.tracker.outageWithoutLeader(endedBy: nil, node.timing, at: now)
-        } else if !node.isLeader, outages.exchange.confirmedTerm != last.time.term {
-            current = nil
-        }
-        if let current, current.reason.cause != .idle {
-            let record = OutageRecord(
-                current, endDate: page.date, term: last.time.term, leader: last.leader)
-            page.current = outages.file.correctingPowerCut(record)
-        }
-        return page
     }
 }

@@ -88,7 +88,7 @@ extension RaftServer {
             for index in changes.indices { changes[index].isAddressOnly = settings.isAddressOnly }
             bytes = try? codec.encodeLeaderChangePage(
                 changes,
-                offersOutages: thenOutages && (tracksOutages || !outages.log.records.isEmpty),
+                offersOutages: thenOutages && (tracksOutages || outages.hasRecords),
                 from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
             enqueueReply(bytes, to: client, promisesNothing: true, &step)

@@ -15,7 +15,8 @@ extension Outage {
         func describe(_ reason: Reason) -> String {
             reason.cause.description(on: reason.peer.map(name) ?? "several machines")
         }
-        // A peer that hears nobody cannot tell whether the leader has left, or all the others.
+        // A leader's silence is no reason to blame it if the peer that missed it has restarted or
+        // has lacked a majority. That peer may have been the one that was gone.
         if reason.cause == .silent, wereAllPeersDown {
             return "all peers were down, as after a power cut"
         }

@@ -61,9 +61,10 @@ package struct Outage: Hashable, Sendable {
     package var knownLength: Duration? { bound == .unknown ? nil : length }
     package var lackedMajority: Bool { timeWithoutMajority > length / 2 }
 
-    /// Marks the length as a bound.
+    /// Marks the length as an upper or a lower bound.
     ///
-    /// One that may be too long and too short is unknown.
+    /// The two exclude each other. If 3 s are "at least" because nobody saw the beginning, and "at
+    /// most" because nobody saw the end, the true length could be anything, and is `unknown`.
     package mutating func markLength(as new: Bound) {
         bound = bound == nil || bound == new ? new : .unknown
     }

@@ -77,7 +77,7 @@ extension ClusterConfiguration {
         }
         guard !replies.isEmpty else { return nil }
         var timeline = LeaderTimeline(replies.map { ReportedLeaderChanges(of: $0.peer, $0.pages) })
-        timeline.add(ReportedOutages(replies, clock), MachineNames(self), clock)
+        timeline.add(MergedOutages(replies, clock), MachineNames(self), clock)
         return timeline
     }
 

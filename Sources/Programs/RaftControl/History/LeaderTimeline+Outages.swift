@@ -12,8 +12,7 @@ extension LeaderTimeline {
             + [leaderlessOutage].compactMap(\.self)
     }
 
-    mutating func add(_ reported: ReportedOutages, _ machines: MachineNames, _ clock: HistoryClock)
-    {
+    mutating func add(_ reported: MergedOutages, _ machines: MachineNames, _ clock: HistoryClock) {
         for index in tenures.indices {
             let tenure = tenures[index]
             tenures[index].outages = tenure.gapsOfEarlierRelease
@@ -50,7 +49,7 @@ extension LeaderTimeline {
     }
 
     /// Returns the index of a record's tenure, and restores what the running peers do not know.
-    private mutating func restoreTenure(of entry: ReportedOutages.Entry, _ clock: HistoryClock)
+    private mutating func restoreTenure(of entry: MergedOutages.Entry, _ clock: HistoryClock)
         -> Int
     {
         let record = entry.record

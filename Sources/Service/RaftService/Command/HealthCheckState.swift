@@ -220,7 +220,8 @@ extension HealthCheckState {
 
     /// Whether enough checks have failed in a row to be an outage.
     var showsOutage: Bool {
-        // In a grace period, the guard sends no result after that of the first failure.
+        // In a grace period, the guard reports a result only for the first failure, so `condition`
+        // stays at one failure. The later ones arrive in `recordFailure`, and are counted there.
         if let count = run.failuresSinceUp, count > 1, count >= failureLimit { return true }
         guard case .failing(_, let times, _) = condition else { return false }
         return failureStart != nil && times >= failureLimit
