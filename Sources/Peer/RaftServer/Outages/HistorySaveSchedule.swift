@@ -3,22 +3,26 @@ internal import RaftWire
 
 /// Decides when the file `history` is saved.
 struct HistorySaveSchedule: Hashable, Sendable {
-    private var hasUnsavedChange = true
+    /// When the oldest change happened that the file lacks.
+    private var firstUnsavedChange: Instant?
     private var lastSaveTime = Instant.zero
     private var savedOutage: LeaderTime?
 
     /// How often the file learns that the service is still up, which bounds a total power cut.
     static let stampInterval = Duration.seconds(30)
-    private static let shortestSaveInterval = Duration.milliseconds(700)
+    /// How long a change waits to be saved.
+    ///
+    /// A service that fails at once moves again right after its record is made. The votes for that
+    /// move would wait for the disk if it were still flushing the record.
+    private static let saveDelay = Duration.milliseconds(700)
 
-    mutating func markChanged() { hasUnsavedChange = true }
+    mutating func markChanged(at now: Instant) { firstUnsavedChange = firstUnsavedChange ?? now }
 
     /// Returns whether to save now, given the peer's `last` statement.
     func isDue(_ last: Availability, on node: RaftNode, at now: Instant) -> Bool {
-        let elapsed = now - lastSaveTime
-        guard elapsed >= Self.shortestSaveInterval,
-            hasUnsavedChange || elapsed >= Self.stampInterval
-        else { return false }
+        let hasUnsavedChange = firstUnsavedChange != nil
+        let dueTime = firstUnsavedChange.map { $0 + Self.saveDelay }
+        guard now >= dueTime ?? lastSaveTime + Self.stampInterval else { return false }
         guard let outage = last.outage else {
             return hasUnsavedChange || node.hasRecentLeaderContact(at: now)
         }
@@ -28,7 +32,7 @@ struct HistorySaveSchedule: Hashable, Sendable {
     }
 
     mutating func recordSave(of last: Availability, at now: Instant) {
-        hasUnsavedChange = false
+        firstUnsavedChange = nil
         lastSaveTime = now
         savedOutage = last.outage?.id
     }

@@ -25,6 +25,7 @@ struct OutageHistory: Hashable, Sendable {
         tracker = OutageTracker(of: id, at: now)
         restored = saved.map { RestoredHistory(saved: $0) }
         owner = saved?.owner
+        saves.markChanged(at: now)
         for record in saved?.records ?? [] { log.append(record) }
     }
 
@@ -97,17 +98,17 @@ extension OutageHistory {
     /// Keeps the record of an outage that this leader has ended, and begins to spread it.
     mutating func addOwn(_ record: OutageRecord, at now: Instant) {
         assert(tracker.isUp && record.outage.isDue, "only the end of a real outage is recorded")
-        keep(log.folding(record))
+        keep(log.folding(record), at: now)
         unannounced.append(record)
         exchange.startRepeating(at: now)
     }
 
     /// Adds a record, unless this peer's copy says as much.
-    mutating func keep(_ record: OutageRecord) {
+    mutating func keep(_ record: OutageRecord, at now: Instant) {
         let known = log.records.last { $0.outage.id == record.outage.id }
         if let known, !record.supersedes(correctingPowerCut(known)) { return }
         log.append(record)
-        saves.markChanged()
+        saves.markChanged(at: now)
     }
 
     mutating func takeUnannouncedRecords() -> [OutageRecord] {
@@ -169,7 +170,7 @@ extension OutageHistory {
     /// Follows the first reading of the wall clock, or a later `jump` to `date`.
     mutating func setWallClock(to date: Duration, by jump: Duration, at now: Instant) {
         log.redate(by: jump, except: restored?.saved.records ?? [])
-        saves.markChanged()
+        saves.markChanged(at: now)
         guard let restored else { return }
         let last = restored.saved.lastUpdate.availability
         tracker.restore(last, after: restored.timeSinceSave(on: date), at: now)
@@ -183,7 +184,7 @@ extension OutageHistory {
             self = OutageHistory(of: node.id, restoring: nil, at: now)
         }
         owner = new
-        saves.markChanged()
+        saves.markChanged(at: now)
     }
 
     /// Returns what the file should contain, or `nil` if this process has learned nothing.

@@ -60,7 +60,7 @@ extension RaftServer {
         }
         if let update, let record = update.latestRecord {
             let clockDifference = wallClock.date(at: now) - update.date
-            outages.keep(addingAddresses(to: record.redated(by: clockDifference)))
+            outages.keep(addingAddresses(to: record.redated(by: clockDifference)), at: now)
         }
         outages.receive(
             update?.availability, with: message, from: peer, sequence: sequence, on: node, at: now)
