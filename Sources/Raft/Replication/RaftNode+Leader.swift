@@ -225,6 +225,11 @@ extension RaftNode {
         lastRoundAnsweredByMajority(leader, at: now) ?? leader.electionTime
     }
 
+    /// Returns when this peer was last in contact with a majority, or `nil` if it does not lead.
+    package func lastQuorumContact(at now: Instant) -> Instant? {
+        role.leader.map { lastQuorumContact(of: $0, at: now) }
+    }
+
     /// Returns when the leader sent the most recent round of heartbeats that a majority has
     /// answered.
     ///

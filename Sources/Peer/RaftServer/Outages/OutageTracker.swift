@@ -21,6 +21,8 @@ struct OutageTracker: Hashable, Sendable {
     private var upSince = Instant.zero
     /// The last period in which this leader took no step, as when its machine was frozen.
     private var lastStall: Range<Instant>?
+    /// When this leader sent the last heartbeat that a majority has answered.
+    private var lastQuorumContact = Instant.zero
     /// When this peer was last seen to have neither a leader nor a majority.
     private var lastTimeWithoutMajority: Instant?
 
@@ -103,6 +105,7 @@ struct OutageTracker: Hashable, Sendable {
         } else if now - updateTime > node.timing.heartbeatInterval * 2 {
             lastStall = updateTime..<now
         }
+        lastQuorumContact = node.lastQuorumContact(at: now) ?? now
         renewStatement(of: node, at: now)
         assert(time.term == node.durable.term, "a leader's statement is of its own term")
     }
@@ -166,7 +169,7 @@ struct OutageTracker: Hashable, Sendable {
         case .up, .notDue:
             guard isUp || isFailure else { return }
             renewStatement(of: node, at: now)
-            beginOutage(for: reason, since: start, at: now)
+            beginOutage(for: reason, since: start, node.timing, at: now)
             latest.outage?.isFromFailedCheck = isFromFailedCheck
         case .unexplained where !cause.isPlanned || cause == .shutdown:
             latest.outage?.reason = reason
@@ -179,7 +182,7 @@ struct OutageTracker: Hashable, Sendable {
     }
 
     private mutating func beginOutage(
-        for reason: Outage.Reason, since start: Instant, at now: Instant
+        for reason: Outage.Reason, since start: Instant, _ timing: Timing, at now: Instant
     ) {
         var outage = Outage(reason, id: time, bound: latest.outage?.bound)
         var start = start
@@ -188,6 +191,12 @@ struct OutageTracker: Hashable, Sendable {
             outage.reason.cause = .silent
             outage.markLength(as: .atMost)
             start = min(start, stall.lowerBound)
+        }
+        let wasCutOff = start - lastQuorumContact > timing.heartbeatInterval * 2
+        if isUp, wasCutOff, [.lease, .network].contains(reason.cause) {
+            // The clients may have lost this machine when the other peers did, as with a dead switch.
+            outage.markLength(as: .atMost)
+            start = lastQuorumContact
         }
         outage.length = now - max(start, upSince)
         latest.outage = outage
