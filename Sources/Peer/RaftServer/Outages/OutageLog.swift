@@ -4,10 +4,13 @@ internal import RaftWire
 struct OutageLog: Hashable, Sendable {
     static let capacity = 256
 
-    /// After this many failures with one cause within an hour, the last record absorbs their
+    /// After this many similar failures within an hour, the last record absorbs their
     /// repeats, so that a crash loop does not push out the night's other records.
     private static let failuresBeforeFolding = 8
     private static let longestTimeBetweenRepeats = Duration.seconds(300)
+
+    /// Outages up to this length count as alike, because a crash loop's backoff grows to 10 s.
+    private static let longestShortOutage = RunHistory.backoffRange.upperBound + .seconds(5)
 
     private(set) var records: [OutageRecord] = []
 
@@ -25,7 +28,7 @@ struct OutageLog: Hashable, Sendable {
     func folding(_ new: OutageRecord) -> OutageRecord {
         assert(new.repeats == 0, "a leader ends one outage at a time")
         let outage = new.outage
-        let similar = records.filter { $0.outage.reason.cause == outage.reason.cause }
+        let similar = records.filter { Self.isRepeat(outage, of: $0) }
         let recent = similar.count { new.startDate - $0.endDate < .seconds(3_600) }
         guard var last = similar.last, last.repeats > 0 || recent >= Self.failuresBeforeFolding,
             (.zero..<Self.longestTimeBetweenRepeats).contains(new.endDate - last.endDate),
@@ -37,6 +40,14 @@ struct OutageLog: Hashable, Sendable {
         if let bound = outage.bound { last.outage.markLength(as: bound) }
         if last.outage.reason != outage.reason { last.outage.reason.peer = nil }
         return last
+    }
+
+    /// Returns whether an outage has the cause of a record, and is about as long as its outages.
+    private static func isRepeat(_ outage: Outage, of record: OutageRecord) -> Bool {
+        let average = record.outage.length / (Double(record.repeats) + 1)
+        let longer = max(average, outage.length)
+        let isAlike = longer <= longestShortOutage || longer <= min(average, outage.length) * 2
+        return isAlike && outage.reason.cause == record.outage.reason.cause
     }
 
     /// Keeps the ages of the records when the wall clock is set, except for those from the file.
