@@ -18,6 +18,8 @@ struct OutageHistory: Hashable, Sendable {
 
     private var electionTime = Instant.zero
     private var awaitsFirstCheck = false
+    /// Whether the last run of this term that counted as up may in fact have served nobody.
+    private var wasAssumedUp = false
     /// The outages that this leader has ended in the current step.
     private var unannounced: [OutageRecord] = []
 
@@ -62,7 +64,10 @@ struct OutageHistory: Hashable, Sendable {
 // What the peer sees for itself.
 extension OutageHistory {
     mutating func advanceAsLeader(_ node: RaftNode, at now: Instant) {
-        if tracker.time.term != node.durable.term { electionTime = now }
+        if tracker.time.term != node.durable.term {
+            electionTime = now
+            wasAssumedUp = false
+        }
         tracker.lead(node, at: now)
     }
 
@@ -80,11 +85,14 @@ extension OutageHistory {
         switch availability {
         case .unchecked, .doubtful: break
         case .resting: tracker.markResting()
-        case .down(let cause, let start, let isFromFailedCheck):
+        case .down(let cause, let start, let isFromFailedCheck, let isCleanExit):
             if awaitsFirstCheck, cause.isPlanned { tracker.markPossiblyUp() }
             tracker.markDown(
-                cause, since: start, isFromFailedCheck: isFromFailedCheck, on: node, at: now)
-        case .up(let end):
+                isCleanExit ? .ended : cause, since: start, isFromFailedCheck: isFromFailedCheck,
+                on: node, at: now)
+            if wasAssumedUp, cause == .failed { tracker.markPossiblyNeverUp() }
+        case .up(let end, let isAssumed):
+            wasAssumedUp = isAssumed
             guard node.isLeader, let outage = tracker.markUp(since: end) else { break }
             var record = OutageRecord(
                 outage, endDate: clock.date(at: end), term: term, leader: node.id)

@@ -205,6 +205,9 @@ struct OutageTracker: Hashable, Sendable {
     /// Marks the length as a bound, because a run was stopped before its first check.
     mutating func markPossiblyUp() { latest.outage?.markLength(as: .atMost) }
 
+    /// Marks the length as a bound, because the run before the outage has failed before its proof.
+    mutating func markPossiblyNeverUp() { latest.outage?.markLength(as: .atLeast) }
+
     /// Takes back the outage of a command that turns out to have finished its work.
     mutating func markResting() { if latest.state == .unexplained { latest.outage = nil } }
 

@@ -3,8 +3,10 @@ package import RaftWire
 
 /// What the service's clients get from this peer's run.
 package enum RunAvailability: Hashable, Sendable {
-    case up(since: Instant)
-    case down(Outage.Cause, since: Instant, isFromFailedCheck: Bool)
+    /// `isAssumed` says that the service has no check, and has not run long enough to be proven.
+    case up(since: Instant, isAssumed: Bool = false)
+    /// `isCleanExit` says that a run which counts as `failed` has ended by itself with status 0.
+    case down(Outage.Cause, since: Instant, isFromFailedCheck: Bool, isCleanExit: Bool = false)
     /// The run is active, and its first check will show whether it is up.
     case unchecked
     /// A check has failed, but that is no outage yet.

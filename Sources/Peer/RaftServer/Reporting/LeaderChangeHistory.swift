@@ -170,8 +170,8 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// Records the periods from which `raftctl` up to 0.9.0 computes the outages.
     mutating func recordRun(_ availability: RunAvailability, of id: NodeID, in term: Term) {
         switch availability {
-        case .up(let start): recordWorkStart(of: id, in: term, at: start)
-        case .down(let cause, let start, let isFromFailedCheck) where cause != .ended:
+        case .up(let start, _): recordWorkStart(of: id, in: term, at: start)
+        case .down(let cause, let start, let isFromFailedCheck, _) where cause != .ended:
             recordServiceDowntime(
                 .init(cause, isFromFailedCheck: isFromFailedCheck), of: id, in: term, at: start,
                 isFromFailedCheck: isFromFailedCheck)

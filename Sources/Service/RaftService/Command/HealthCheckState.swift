@@ -231,10 +231,10 @@ extension HealthCheckState {
     ///
     /// The first check comes after one interval. If it passes, the service is taken to have been up
     /// from its start, or every move of 0.1 s would read 1.1 s.
-    func availability(ofRunActiveSince start: Instant) -> RunAvailability {
+    func availability(ofRunActiveSince start: Instant, isProven: Bool) -> RunAvailability {
         if failureStart != nil { return .doubtful }
         guard plan == nil || isOff || condition.isPassing else { return .unchecked }
-        return .up(since: max(start, failureEnd))
+        return .up(since: max(start, failureEnd), isAssumed: plan == nil && !isProven)
     }
 
     /// Returns whether a pass is still awaited.

@@ -25,7 +25,9 @@ extension LeaderCommand {
             let cause: Outage.Cause = isPaused ? .paused : .check
             reportDown(system == .stopping ? .shutdown : cause, since: now, to: &peer, at: now)
         } else if let start = run.activeSince {
-            peer.report(.run(check.availability(ofRunActiveSince: start), in: run.term, at: now))
+            let availability = check.availability(
+                ofRunActiveSince: start, isProven: history.health.isProven)
+            peer.report(.run(availability, in: run.term, at: now))
         }
     }
 
@@ -35,19 +37,21 @@ extension LeaderCommand {
         at now: Instant
     ) {
         guard let run, !run.isStandby else { return }
-        let isUncheckedCommand = settings.plan.service == .command && settings.plan.check == nil
-        if outcome == .crashed, isUncheckedCommand, let end, end.exit == .status(0),
-            !end.isInBackground
-        {
+        // A unit that somebody has stopped looks the same as one that has exited with 0.
+        let isCleanExit =
+            outcome == .crashed && end?.exit == .status(0) && end?.isInBackground == false
+        if isCleanExit, settings.plan.service == .command, settings.plan.check == nil {
             return peer.report(.run(.resting, in: run.term, at: now))
         }
         // The wait for a silent systemd began when the units were found empty.
         let start = outcome == .lostSystemd ? phaseStartTime : now
-        reportDown(outcome.consequences.outage, since: start, to: &peer, at: now)
+        reportDown(
+            outcome.consequences.outage, since: start, isCleanExit: isCleanExit, to: &peer, at: now)
     }
 
     private func reportDown<Machine>(
-        _ cause: Outage.Cause, since end: Instant, to peer: inout RaftServer<Machine>,
+        _ cause: Outage.Cause, since end: Instant, isCleanExit: Bool = false,
+        to peer: inout RaftServer<Machine>,
         at now: Instant
     ) {
         guard let run else { return }
@@ -55,7 +59,8 @@ extension LeaderCommand {
         let start = min(end, noticeTime(of: run)).orEarlier(check.failureStart)
         let availability = RunAvailability.down(
             cause == .check && check.wasLastFailureTimeout ? .checkTimeout : cause,
-            since: max(start, run.startOrderTime), isFromFailedCheck: check.failureStart != nil)
+            since: max(start, run.startOrderTime), isFromFailedCheck: check.failureStart != nil,
+            isCleanExit: isCleanExit)
         peer.report(.run(availability, in: run.term, at: now))
     }
 }
