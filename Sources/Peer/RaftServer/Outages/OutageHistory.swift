@@ -12,7 +12,7 @@ struct OutageHistory: Hashable, Sendable {
     private var exchange = AvailabilityExchange()
     private var log = OutageLog()
     private var saves = HistorySaveSchedule()
-    private let restored: RestoredHistory?
+    private var restored: RestoredHistory?
     /// The cluster id, or the disk id while the cluster has none.
     private var owner: UInt64?
 
@@ -25,7 +25,7 @@ struct OutageHistory: Hashable, Sendable {
 
     init(of id: NodeID, restoring saved: SavedHistory?, at now: Instant) {
         tracker = OutageTracker(of: id, at: now)
-        restored = saved.map { RestoredHistory(saved: $0) }
+        restored = saved.map { RestoredHistory($0, at: now) }
         owner = saved?.owner
         saves.markChanged(at: now)
         for record in saved?.records ?? [] { log.append(record) }
@@ -114,7 +114,7 @@ extension OutageHistory {
     /// Adds a record, unless this peer's copy says as much.
     mutating func keep(_ record: OutageRecord, at now: Instant) {
         let known = log.records.last { $0.outage.id == record.outage.id }
-        if let known, !record.supersedes(correctingPowerCut(known)) { return }
+        if let known, !record.supersedes(known) { return }
         log.append(record)
         saves.markChanged(at: now)
     }
@@ -179,9 +179,10 @@ extension OutageHistory {
     mutating func setWallClock(to date: Duration, by jump: Duration, at now: Instant) {
         log.redate(by: jump, except: restored?.saved.records ?? [])
         saves.markChanged(at: now)
+        restored?.setWallClock(to: date, by: jump, at: now)
         guard let restored else { return }
         let last = restored.saved.lastUpdate.availability
-        tracker.restore(last, after: restored.timeSinceSave(on: date), at: now)
+        tracker.restore(last, after: restored.timeSinceSave(at: now), at: now)
     }
 
     /// Follows a change of the cluster id, and forgets everything if this is another cluster now.

@@ -2,46 +2,84 @@ internal import Raft
 internal import RaftWire
 
 /// What a peer has read from the file `history`, by which it measures a power cut of all peers.
+///
+/// Suppose that the power is off from 01:00 to 09:00. A machine without a hardware clock boots with
+/// the time that it last saved, such as 00:17, so the new leader records an unknown length. When the
+/// time is set, the end of that record moves to 09:00, whereas the file still says that the outage
+/// began at 01:00. Each peer corrects its own copy in this way, and `raftctl` shows the median.
 struct RestoredHistory: Hashable, Sendable {
     let saved: SavedHistory
+    private let startTime: Instant
+    /// The time from the save to this start, by the wall clock as it was set soon afterwards.
+    private var downtime: Duration?
+    private var wasClockSet = false
+    /// The sum of the clock's later steps, as after a suspension, which say nothing of the downtime.
+    private var laterSteps = Duration.zero
 
     /// A wall clock that shows a longer power cut is probably wrong.
     private static let longestPowerCut = Duration.seconds(365 * 86_400)
+    /// How long a machine may take to reach a time server after its boot.
+    private static let clockSettingPeriod = Duration.seconds(600)
+    /// A hardware clock counts whole seconds, so smaller differences between peers are normal.
+    private static let smallestCorrection = Duration.seconds(3)
 
-    /// Returns the time since the save, or `nil` if the wall clock is implausible.
-    func timeSinceSave(on date: Duration) -> Duration? {
-        let elapsed = date - saved.lastUpdate.date
-        let isPlausible =
-            elapsed >= .zero && elapsed < Self.longestPowerCut
-            && saved.lastUpdate.date >= WallClockReading.startOf2026
-        return isPlausible ? elapsed : nil
+    init(_ saved: SavedHistory, at now: Instant) {
+        self.saved = saved
+        startTime = now
     }
 
-    /// Lengthens the record of the power cut before this start, if the clock has missed some of it.
-    ///
-    /// Suppose that the power is off from 01:00 to 09:00. A machine without a hardware clock goes on
-    /// from 01:00, and the new leader records 40 s. When the time is set, the end of that record
-    /// moves to 09:00, whereas the file still says that the outage began at 01:00.
+    /// Follows the first reading of the wall clock, or a later `jump` to `date`.
+    mutating func setWallClock(to date: Duration, by jump: Duration, at now: Instant) {
+        let isFirstReading = downtime == nil
+        if now - startTime < Self.clockSettingPeriod || plausibleDowntime == nil {
+            downtime = date - saved.lastUpdate.date - laterSteps - (now - startTime)
+            wasClockSet = !isFirstReading
+        } else {
+            laterSteps += jump
+        }
+    }
+
+    private var plausibleDowntime: Duration? {
+        guard let downtime, (.zero..<Self.longestPowerCut) ~= downtime,
+            saved.lastUpdate.date >= WallClockReading.startOf2026
+        else { return nil }
+        return downtime
+    }
+
+    /// Returns the time since the save, or `nil` if the wall clock is implausible.
+    func timeSinceSave(at now: Instant) -> Duration? {
+        plausibleDowntime.map { $0 + (now - startTime) }
+    }
+
+    /// Returns the record of the power cut before this start with the length by this peer's clock.
     func correctingPowerCut(_ record: OutageRecord) -> OutageRecord {
-        guard record.outage.wereAllPeersDown, record.outage.bound == .atMost,
-            let start = startDate(of: record.outage),
-            (OutageRecord.smallestCorrection..<Self.longestPowerCut) ~= record.startDate - start
+        let outage = record.outage
+        guard outage.wereAllPeersDown, outage.bound == .atMost || outage.bound == .unknown,
+            plausibleDowntime != nil, let start = startDate(of: outage), start <= record.endDate
         else { return record }
+        let length = record.endDate - start
+        // A clock that has not been set may be behind, so it can only prove a longer cut.
+        let isLonger = outage.knownLength.map { length >= $0 + Self.smallestCorrection } ?? false
+        let isShorter = outage.knownLength.map { length <= $0 - Self.smallestCorrection } ?? true
+        guard isLonger || (isShorter && wasClockSet) else { return record }
         var corrected = record
         corrected.startDate = .milliseconds(start.milliseconds)
         corrected.outage.length = record.endDate - corrected.startDate
+        corrected.outage.bound = .atMost
         return corrected
     }
 
-    /// Returns when an outage began according to the file, or `nil` if the file is from another time.
+    /// Returns when an outage began according to the file, or `nil` if the file does not know.
     private func startDate(of outage: Outage) -> Duration? {
         let last = saved.lastUpdate.availability
         let savedID = last.outage?.id ?? last.time
         // Another peer may have saved its file a little later, and so have named the outage.
         let delay = outage.id - savedID
-        guard savedID.term == outage.id.term,
+        let isBeginningKnown = [nil, .atMost].contains(last.outage?.bound)
+        guard isBeginningKnown, savedID.term == outage.id.term,
             (.zero...HistorySaveSchedule.stampInterval * 2) ~= delay
         else { return nil }
-        return saved.lastUpdate.date - last.age - (last.outage?.length ?? .zero) + delay
+        let saveDate = saved.lastUpdate.date + laterSteps
+        return saveDate - last.age - (last.outage?.length ?? .zero) + delay
     }
 }

@@ -6,11 +6,16 @@ package struct MergedOutages {
         package let record: OutageRecord
         package let peers: [NodeID]
 
-        /// Takes the median date, because a peer that was frozen dates its copy too late.
         fileprivate init(_ copies: [(peer: NodeID, record: OutageRecord)]) {
             let all = copies.map(\.record)
             let latest = all.filter { copy in !all.contains { $0.supersedes(copy) } }
-            record = latest.sorted { $0.startDate < $1.startDate }[(latest.count - 1) / 2]
+            // Each peer measures a power cut by its own clock, and the median outvotes a wrong one.
+            // Of two lengths, only the longer one is sure to be an upper bound.
+            let lengths = latest.compactMap(\.outage.knownLength).sorted()
+            let length = lengths.isEmpty ? nil : lengths[lengths.count / 2]
+            // A peer that was frozen dates its copy too late.
+            let agreeing = latest.filter { $0.outage.knownLength == length }
+            record = agreeing.sorted { $0.startDate < $1.startDate }[(agreeing.count - 1) / 2]
             peers = copies.map(\.peer)
         }
     }

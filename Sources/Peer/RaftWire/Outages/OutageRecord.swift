@@ -22,11 +22,6 @@ package struct OutageRecord: Hashable, Sendable {
     /// The limit for one address, with which any record still fits into a datagram.
     package static let maximumAddressBytes = 64
 
-    /// By how much a wall clock must show a power cut to be longer, before its record changes.
-    ///
-    /// A hardware clock counts whole seconds, so smaller differences are normal.
-    package static let smallestCorrection = Duration.seconds(3)
-
     package init(_ outage: Outage, endDate: Duration, term: Term, leader: NodeID) {
         self.outage = outage
         self.term = term
@@ -50,10 +45,7 @@ package struct OutageRecord: Hashable, Sendable {
 
     /// Returns whether this record says more than another one of the same outage.
     package func supersedes(_ other: Self) -> Bool {
-        guard (term, repeats) == (other.term, other.repeats) else {
-            return (term, repeats) > (other.term, other.repeats)
-        }
-        return outage.length >= other.outage.length + Self.smallestCorrection
+        (term, repeats) > (other.term, other.repeats)
     }
 
     /// Converts the dates to a clock that is ahead by `offset`.
