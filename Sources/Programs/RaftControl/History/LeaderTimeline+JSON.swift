@@ -29,7 +29,7 @@ extension LeaderTimeline {
             json.write(tenure.cause, "cause")
             if tenure.hasLeaderGivenWay { json.write(true, "gaveWay") }
             json.write(tenure.reportingPeers.map(\.number), "rememberedBy")
-            if tenure.outageBefore != nil || tenure.hasLeaderGivenWay {
+            if tenure.outageBefore != nil || tenure.hasLeaderGivenWay || tenure.isWithinOutage {
                 json.write(tenure.outageBefore?.why ?? tenure.electionInWords, "why")
             }
             guard !tenure.outages.isEmpty else { return }

@@ -36,7 +36,7 @@ extension LeaderTimeline {
             }
         }
         endRestoredTenures()
-        hideTenuresWithinOutages(of: reported.entries.map(\.record), clock)
+        markTenuresWithinOutages(of: reported.entries.map(\.record), clock)
     }
 
     private mutating func add(_ listed: ListedOutage, toTenureAt index: Int) {
@@ -83,18 +83,24 @@ extension LeaderTimeline {
         }
     }
 
-    private mutating func hideTenuresWithinOutages(
+    private mutating func markTenuresWithinOutages(
         of records: [OutageRecord], _ clock: HistoryClock
     ) {
-        let current = outages.last { $0.state != .over }
+        let listed = outages
+        let current = listed.last { $0.state != .over }
         for index in tenures.indices where tenures[index].outageBefore == nil {
             let term = tenures[index].leadership.term
             let election = clock.date(of: tenures[index].since)
-            let isInRecord = records.contains {
+            let record = records.last {
                 $0.outage.id.term < term
                     && (term < $0.term || ($0.repeats > 0 && election <= $0.endDate))
             }
-            tenures[index].isWithinOutage = isInRecord || (current?.outage.id.term ?? term) < term
+            if let record {
+                let enclosing = listed.last { $0.outage.id == record.outage.id }
+                tenures[index].whyOfEnclosingOutage = enclosing?.why
+            } else if let current, current.outage.id.term < term {
+                tenures[index].whyOfEnclosingOutage = current.why
+            }
         }
     }
 }

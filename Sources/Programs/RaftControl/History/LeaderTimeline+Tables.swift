@@ -74,8 +74,13 @@ extension LeaderTimeline.Tenure {
     /// Returns how long this leader has led, counting up to `now` if it still leads.
     func leadershipDuration(at now: Instant) -> Duration { (until ?? EventTime(now)) - since }
 
+    var isWithinOutage: Bool { whyOfEnclosingOutage != nil }
+
     var electionInWords: String {
-        hasLeaderGivenWay ? LeaseRelease.explanation : cause?.leaderChangeCauseDescription ?? ""
+        if hasLeaderGivenWay { return LeaseRelease.explanation }
+        // Otherwise, each move of a crash loop would read like a planned hand-over.
+        if let whyOfEnclosingOutage { return "during an outage: \(whyOfEnclosingOutage)" }
+        return cause?.leaderChangeCauseDescription ?? ""
     }
 
     /// Returns the row for this tenure, followed by a row for each outage during it.

@@ -76,8 +76,8 @@ struct LeaderTimeline: Equatable {
         var outageBefore: ListedOutage?
         /// The outages that began and ended under this leader, or still last.
         var outages: [ListedOutage] = []
-        /// Whether the election was part of an outage that another tenure has.
-        var isWithinOutage = false
+        /// The cause of the outage, which another tenure has, if the election was part of one.
+        var whyOfEnclosingOutage: String?
         /// Whether the tenure is known only from the record of an outage.
         var isOnlyRecorded = false
         var recordedAddress: String?
