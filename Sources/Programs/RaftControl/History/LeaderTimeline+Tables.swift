@@ -45,7 +45,7 @@ extension LeaderTimeline {
         if let since = leaderlessSince {
             table.rows.append([
                 "\(clock(since))", "-", .init("nobody", .bad),
-                .init(now - since, tenures.last?.endBound), "-", .init(leaderlessOutage),
+                "\((now - since).inWords) so far", "-", .init(leaderlessOutage),
                 "no leader now",
             ])
         }
@@ -55,7 +55,7 @@ extension LeaderTimeline {
     private func outageTable(_ machines: MachineNames, clock: (EventTime) -> String) -> Table {
         var rows = tenures.flatMap { $0.outageTableRows(machines) }
         if let listed = leaderlessOutage {
-            let length = Table.Cell(listed.outage.lengthInWords, .bad)
+            let length = Table.Cell(listed.lengthInWords, .bad)
             rows.append((listed.since, [length, "-", "-", "\(listed.why); no leader now"]))
         }
         var table = Table(
@@ -117,7 +117,7 @@ extension LeaderTimeline.Tenure {
         }
         for listed in [outageBefore].compactMap(\.self) + outages {
             let isDown = listed.state == .down
-            let length = Table.Cell(listed.outage.lengthInWords, isDown ? .bad : .plain)
+            let length = Table.Cell(listed.lengthInWords, isDown ? .bad : .plain)
             rows.append(
                 (listed.since, [length, isDown ? "-" : name, term, .init(listed.whyWithState)]))
         }
@@ -146,11 +146,11 @@ extension Table {
 
 extension Table.Cell {
     fileprivate init(_ listed: ListedOutage?) {
-        guard let outage = listed?.outage, outage.bound != .unknown else {
+        guard let listed, listed.outage.bound != .unknown else {
             self = "-"
             return
         }
-        self.init(outage.lengthInWords)
+        self.init(listed.lengthInWords)
     }
 
     /// Creates a cell for a duration, with "at most" or "at least" in front if the duration is only

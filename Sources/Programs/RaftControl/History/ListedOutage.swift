@@ -15,6 +15,12 @@ struct ListedOutage: Equatable {
     var why: String
     var times: UInt64 = 1
 
+    /// An outage that still lasts has no upper bound.
+    var lengthInWords: String {
+        guard state != .over, let length = outage.knownLength else { return outage.lengthInWords }
+        return "\(outage.bound == .atLeast ? outage.lengthInWords : length.inWords) so far"
+    }
+
     var whyWithState: String {
         switch state {
         case .over: why
