@@ -24,9 +24,16 @@ package struct MergedOutages {
     package private(set) var entries: [Entry] = []
     package private(set) var current: OutageRecord?
     package private(set) var awaitsFirstCheck = false
+    /// The peer that has reported `current`, if that peer may merely be cut off from the others.
+    package private(set) var isolatedPeer: NodeID?
     package let peersWithoutRecords: [NodeID]
 
-    package init(_ pagesByPeer: [(peer: NodeID, pages: [OutagePage])]) {
+    /// Merges the pages of the peers that have answered.
+    ///
+    /// Of the others, those that are `silent` may be running, unlike those whose port is `closed`.
+    package init(
+        _ pagesByPeer: [(peer: NodeID, pages: [OutagePage])], silent: Int = 0, closed: Int = 0
+    ) {
         // A machine that was set up again may answer for another cluster with the same name.
         let ids = pagesByPeer.compactMap { $0.pages.first?.clusterID }
         let clusterID = ids.max { one, other in ids.count { $0 == one } < ids.count { $0 == other }
@@ -40,10 +47,17 @@ package struct MergedOutages {
         entries = copiesByID.sorted { $0.key < $1.key }.map { Entry($0.value) }
         peersWithoutRecords = pagesByPeer.filter(\.pages.isEmpty).map(\.peer)
 
-        guard let newest = members.compactMap(\.pages.first).max(by: { $0.time < $1.time }),
+        let firstPages = members.compactMap { peer, pages in pages.first.map { (peer, $0) } }
+        guard let (peer, newest) = firstPages.max(by: { $0.1.time < $1.1.time }),
             let record = newest.current, copiesByID[record.outage.id] == nil
         else { return }
         current = record
         awaitsFirstCheck = newest.awaitsFirstCheck
+
+        // A peer that has heard nobody since its start only assumes that the others were down too.
+        // And a firewall can make a port look closed.
+        let unseen = record.outage.wereAllPeersDown ? silent + closed : silent
+        let majority = (pagesByPeer.count + silent + closed) / 2 + 1
+        if unseen >= majority { isolatedPeer = peer }
     }
 }

@@ -217,7 +217,8 @@ class LiveRecording extends Recording {
     const isRed = this.alarms.at(-1)?.to === Infinity;
     const untilNow = (span) => ({ ...span, to: Math.min(span.to, this.end) });
     const outages = this.outages.filter(({ to }) => to < Infinity || isRed).map((one) => {
-      const span = gapWords(Math.round((untilNow(one).to - one.from) / 1000), one.is);
+      const milliseconds = Math.round((untilNow(one).to - one.from) / 1000);
+      const span = one.to < Infinity ? gapWords(milliseconds, one.is) : `${gapWords(milliseconds)} so far`;
       return { ...untilNow(one), names: [`outage of ${span}`, span] };
     });
     const isExplained = ({ from, to, delay }) => outages.some((one) => (
@@ -380,10 +381,10 @@ class LiveCluster {
   }
 
   /** Takes what the peers remember, and what the time is for the server. */
-  takeHistory({ changes, outages = [], now }) {
+  takeHistory({ changes, outages = [], notice = "", now }) {
     const ahead = now - Date.now();
     if (Math.abs(ahead - clockAhead) > BLUR / 1000) clockAhead = ahead;
-    this.status.history.takeHistory(changes, outages);
+    this.status.history.takeHistory(changes, outages, notice);
     this.recording?.remember(changes, outages, ahead);
     if (this.recording) this.player.grow(true);
   }

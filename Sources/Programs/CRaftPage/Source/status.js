@@ -118,7 +118,9 @@ class HistoryTable {
     this.reportKey = key;
   }
 
-  takeHistory(changes, outages) {
+  takeHistory(changes, outages, notice) {
+    page["remembered-notice"].textContent = notice && `There is ${notice}.`;
+    page["remembered-notice"].hidden = !notice;
     this.changes = changes;
     this.outages = outages;
     this.hasService ||= changes.some((change) => change.noServiceSince);
@@ -175,6 +177,7 @@ class HistoryTable {
   }
 
   outageRow(outage, machine) {
+    if (outage.unconfirmed) return [this.timeCell(outage.since), "unknown", "–", outage.why];
     return [
       this.timeCell(outage.since), element("b", {}, outageLength(outage)),
       outage.isOver ? machine : element("b", { class: "still-down" }, "still down"), outage.why ?? "–",

@@ -22,11 +22,13 @@ extension Command {
                 --check-failures failed checks. It lasts until a check passes. Without a check, or
                 if the first check after a start passes, it lasts until that start.
 
-                "At most" counts from the last sign of life of a leader that was lost, and "at
-                least" means that no peer saw the beginning. A hyphen means that a value is unknown.
+                "At most" counts from the last contact between a leader and the other peers. "At
+                least" means that no peer saw the beginning, as when a service without a check
+                fails soon after its start. A hyphen means that a value is unknown.
 
-                Each peer keeps the last 256 outages on its disk, and adds up those of a crash loop
-                in one line. It forgets other changes of leader when it restarts.
+                Each raftd keeps the last 256 outages on its disk, and adds up those of a crash
+                loop in one line. It forgets other changes of leader when it restarts. A program
+                that uses the library keeps both only in memory.
                 """,
             examples: ["raftctl history"])
     ) { context in
@@ -45,6 +47,9 @@ extension Command {
         }
         if targets.contains(where: \.lacksPages) {
             context.console.printNotice("some lines may be missing; try a longer --timeout")
+        }
+        if let notice = client.configuration.minorityNotice(for: targets) {
+            context.console.printNotice(notice)
         }
         try context.write(
             json: timeline.historyJSON(
@@ -77,8 +82,17 @@ extension ClusterConfiguration {
         }
         guard !replies.isEmpty else { return nil }
         var timeline = LeaderTimeline(replies.map { ReportedLeaderChanges(of: $0.peer, $0.pages) })
-        timeline.add(MergedOutages(replies, clock), MachineNames(self), clock)
+        let missing = targets.filter(\.replies.isEmpty).map(\.unreachable)
+        timeline.add(MergedOutages(replies, missing: missing, clock), MachineNames(self), clock)
         return timeline
+    }
+
+    /// Says who is missing from the history, unless a majority has replied.
+    func minorityNotice(for targets: [PeerQuery.Target]) -> String? {
+        let missing = zip(peers, targets).filter { $1.replies.isEmpty }.map(\.0.id)
+        guard peers.count - missing.count <= peers.count / 2 else { return nil }
+        let names = MachineNames(self).namesJoinedByAnd(missing)
+        return "no answer from \(names), so this is only what a minority has seen"
     }
 
     /// Returns the error to report when none of the queried peers has replied within the time

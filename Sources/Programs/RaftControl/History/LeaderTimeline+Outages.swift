@@ -33,6 +33,9 @@ extension LeaderTimeline {
                 }
             } else {
                 leaderlessOutage = outage
+                if let peer = reported.isolatedPeer {
+                    leaderlessOutage?.markUnconfirmed(seenOn: machines.name(of: peer))
+                }
             }
         }
         endRestoredTenures()

@@ -43,10 +43,11 @@ extension LeaderTimeline {
             columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
             rows: tenures.flatMap { $0.leaderTableRows(machines, at: now, clock: clock) })
         if let since = leaderlessSince {
+            let unconfirmedWhy = leaderlessOutage.flatMap { $0.isUnconfirmed ? $0.why : nil }
             table.rows.append([
                 "\(clock(since))", "-", .init("nobody", .bad),
                 "\((now - since).inWords) so far", "-", .init(leaderlessOutage),
-                "no leader now",
+                .init(unconfirmedWhy ?? "no leader now"),
             ])
         }
         return table
@@ -56,7 +57,8 @@ extension LeaderTimeline {
         var rows = tenures.flatMap { $0.outageTableRows(machines) }
         if let listed = leaderlessOutage {
             let length = Table.Cell(listed.lengthInWords, .bad)
-            rows.append((listed.since, [length, "-", "-", "\(listed.why); no leader now"]))
+            let why = listed.isUnconfirmed ? listed.why : "\(listed.why); no leader now"
+            rows.append((listed.since, [length, "-", "-", .init(why)]))
         }
         var table = Table(
             columns: [
@@ -146,7 +148,7 @@ extension Table {
 
 extension Table.Cell {
     fileprivate init(_ listed: ListedOutage?) {
-        guard let listed, listed.outage.bound != .unknown else {
+        guard let listed, listed.outage.bound != .unknown, !listed.isUnconfirmed else {
             self = "-"
             return
         }

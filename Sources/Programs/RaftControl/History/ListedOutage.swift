@@ -14,9 +14,18 @@ struct ListedOutage: Equatable {
     let state: State
     var why: String
     var times: UInt64 = 1
+    /// Whether the service may well be up, on machines that have not answered.
+    private(set) var isUnconfirmed = false
+
+    /// Reduces the outage to what a peer without a leader has observed.
+    mutating func markUnconfirmed(seenOn machine: String) {
+        isUnconfirmed = true
+        why = "\(machine) still hears no leader"
+    }
 
     /// An outage that still lasts has no upper bound.
     var lengthInWords: String {
+        if isUnconfirmed { return "unknown" }
         guard state != .over, let length = outage.knownLength else { return outage.lengthInWords }
         return "\(outage.bound == .atLeast ? outage.lengthInWords : length.inWords) so far"
     }
@@ -39,6 +48,7 @@ struct ListedOutage: Equatable {
         json.write(state == .over, "isOver")
         json.write(cause.rawValue, "cause")
         json.write(why, "why")
+        if isUnconfirmed { json.write(true, "unconfirmed") }
         writeDetails(to: &json)
     }
 

@@ -5,8 +5,16 @@ internal import RaftWire
 
 extension MergedOutages {
     /// Merges the peers' replies, and dates them by this machine's wall clock.
-    init(_ replies: [(peer: NodeID, pages: [PeerQuery.ReceivedReply])], _ clock: HistoryClock) {
-        self.init(replies.map { ($0.peer, $0.pages.compactMap { OutagePage($0, clock) }) })
+    ///
+    /// `missing` says why each of the other peers has not replied.
+    init(
+        _ replies: [(peer: NodeID, pages: [PeerQuery.ReceivedReply])],
+        missing: [UnreachableReason?] = [], _ clock: HistoryClock
+    ) {
+        let closed = missing.count { $0 == .refused }
+        self.init(
+            replies.map { ($0.peer, $0.pages.compactMap { OutagePage($0, clock) }) },
+            silent: missing.count - closed, closed: closed)
     }
 }
 

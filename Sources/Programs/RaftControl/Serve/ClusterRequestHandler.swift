@@ -268,8 +268,14 @@ extension ClusterRequestHandler {
     ///
     /// `changes` is the array that `raftctl history --json` prints. `time` is this machine's
     /// current time in milliseconds since 1970. It is included because a client's clock may differ.
-    mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
+    /// `notice` says which peers are missing from the history.
+    mutating func publish(
+        history changes: String, outages: String, notice: String?, time: UInt64, at now: Instant
+    ) {
+        let notice = (notice ?? "").quoted
         publishEvent(
-            "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)
+            "history",
+            #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages),"notice":\#(notice)}"#,
+            at: now)
     }
 }

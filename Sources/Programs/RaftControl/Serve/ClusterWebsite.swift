@@ -271,6 +271,7 @@ final class ClusterWebsite {
                     history: timeline.historyJSON(
                         of: client.configuration, at: now, clock: clock.timestamp),
                     outages: timeline.outagesJSON(at: now, clock: clock.timestamp),
+                    notice: client.configuration.minorityNotice(for: query.targets),
                     time: WallClock.millisecondsSince1970, at: now)
             }
         }
