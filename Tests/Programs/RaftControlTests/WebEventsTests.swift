@@ -144,7 +144,8 @@ struct WebEventsTests {
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         _ = harness.handler.answerStateRequests(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
-        harness.handler.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
+        harness.handler.publish(
+            history: "[1]", outages: "[2]", notice: nil, time: 1, at: instant(0))
         harness.handler.server.removeConnection(first)
         let second = harness.request("/events")
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(9_000))
@@ -252,7 +253,7 @@ struct WebEventsTests {
         let first = harness.request("/events")
         _ = harness.handler.answerRequestsThatNeedNoQuery(at: instant(0))
         harness.handler.publish(
-            history: "[1]", outages: "[2]", time: 1_764_455_000_000, at: instant(0))
+            history: "[1]", outages: "[2]", notice: nil, time: 1_764_455_000_000, at: instant(0))
         #expect(
             harness.text(first).contains(
                 "event: history\ndata: {\"now\":1764455000000,\"changes\":[1],\"outages\":[2]}\n"))

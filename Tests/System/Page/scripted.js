@@ -62,8 +62,8 @@ window.failOver = (from, to, term, count = 3) => {
 };
 
 /* Changes of leader that the peers remember, as the server sends them whose clock is so far ahead. */
-window.recall = (changes, ahead = 0, outages = []) => send('history', {
-  now: Date.now() + ahead, outages,
+window.recall = (changes, ahead = 0, outages = [], notice = undefined) => send('history', {
+  now: Date.now() + ahead, outages, notice,
   changes: changes.map((one) => ({ ...one, since: new Date(Date.parse(one.since) + ahead).toISOString() })),
 });
 window.led = (leader, term, agoMilliseconds, ledMilliseconds, isOver = false, more = {}) => ({

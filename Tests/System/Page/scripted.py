@@ -572,6 +572,16 @@ def lists_each_outage_once(page):
               f"{changes}: {page.get(ROWS)}")
 
 
+def says_when_only_a_minority_remembers(page):
+    page.open(A_NIGHT + """recall([ended(4)], 0,
+        [outage(0, 900, { since: at(5), isOver: false, unconfirmed: true, why: 'db2 still hears no leader' })],
+        'no answer from db1 and db3')""")
+    check(page.get(ROWS)[0] == "2020-01-02 05:00:00 UTC | unknown | – | db2 still hears no leader", page.get(ROWS))
+    page.holds("page.remembered.innerText.includes('no answer from db1 and db3')", "the missing peers are named")
+    page.do("recall([ended(4)])")
+    page.holds("page['remembered-notice'].hidden", "the notice goes when they answer")
+
+
 def reaches_the_oldest_outage_by_keyboard(page):
     page.open(A_NIGHT + """window.all = Array.from({ length: 500 }, (_, hour) => ended(hour)); recall(all);
         window.box = page.remembered.querySelector('.scrolled'); box.focus()""")
@@ -949,7 +959,8 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          gives_a_woken_leader_no_star, marks_an_outage_before_it_was_opened, is_red_only_if_the_server_says_so,
          names_each_gap_by_its_own_length, draws_an_outage_once_in_a_busy_browser,
          draws_an_outage_once_if_its_red_headline_ends_late, draws_an_outage_once_if_the_servers_clock_is_set,
-         shows_the_latest_figure_of_an_outage, lists_each_outage_once, reaches_the_oldest_outage_by_keyboard,
+         shows_the_latest_figure_of_an_outage, lists_each_outage_once, says_when_only_a_minority_remembers,
+         reaches_the_oldest_outage_by_keyboard,
          does_not_date_an_election_that_nobody_saw,
          gives_the_figures_of_the_peers, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
          draws_an_address_only_while_its_server_works, calls_only_a_restart_a_restart, shows_an_operator_what_to_do,

@@ -3,6 +3,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftPage
+internal import RaftJSON
 internal import RaftVerdict
 
 /// Answers the HTTP requests that `raftctl serve` receives about one cluster.
@@ -272,10 +273,9 @@ extension ClusterRequestHandler {
     mutating func publish(
         history changes: String, outages: String, notice: String?, time: UInt64, at now: Instant
     ) {
-        let notice = (notice ?? "").quoted
+        let more = notice.map { #","notice":\#($0.quoted)"# } ?? ""
         publishEvent(
-            "history",
-            #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages),"notice":\#(notice)}"#,
+            "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)\#(more)}"#,
             at: now)
     }
 }
