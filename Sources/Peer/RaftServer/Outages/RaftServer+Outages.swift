@@ -24,7 +24,7 @@ extension RaftServer {
         guard tracksOutages else { return }
         let ended = outages.takeUnannouncedRecords()
         if !ended.isEmpty {
-            step.log(ended.map(LogLine.outageEnded))
+            step.log(ended.map { .outageEnded($0, isLibrary: settings.hasCommand == nil) })
             // This leader may not live to send its next heartbeat.
             probeOtherMembers(&step)
         }
@@ -76,7 +76,9 @@ extension RaftServer {
     }
 
     func outagePage(at now: Instant) -> OutagePage {
-        outages.page(of: node, date: wallClock.date(at: now), at: now)
+        var page = outages.page(of: node, date: wallClock.date(at: now), at: now)
+        page.isLibrary = settings.hasCommand == nil
+        return page
     }
 
     /// Returns what the file `history` should contain, or `nil` if this process has learned nothing.

@@ -27,6 +27,7 @@ package struct MergedOutages {
     /// The peer that has reported `current`, if that peer may merely be cut off from the others.
     package private(set) var isolatedPeer: NodeID?
     package let peersWithoutRecords: [NodeID]
+    package let isLibrary: Bool
 
     /// Merges the pages of the peers that have answered.
     ///
@@ -46,6 +47,7 @@ package struct MergedOutages {
         let copiesByID = Dictionary(grouping: copies, by: \.record.outage.id)
         entries = copiesByID.sorted { $0.key < $1.key }.map { Entry($0.value) }
         peersWithoutRecords = pagesByPeer.filter(\.pages.isEmpty).map(\.peer)
+        isLibrary = members.contains { $0.pages.first?.isLibrary == true }
 
         let firstPages = members.compactMap { peer, pages in pages.first.map { (peer, $0) } }
         guard let (peer, newest) = firstPages.max(by: { $0.1.time < $1.1.time }),

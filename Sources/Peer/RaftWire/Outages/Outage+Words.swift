@@ -11,9 +11,12 @@ extension Outage {
         }
     }
 
-    package func explanation(naming name: (NodeID) -> String) -> String {
+    /// Explains the outage, with the name `raftd` for a peer unless that `isLibrary`.
+    package func explanation(isLibrary: Bool = false, naming name: (NodeID) -> String) -> String {
         func describe(_ reason: Reason) -> String {
-            reason.cause.description(on: reason.peer.map(name) ?? "several machines")
+            reason.cause.description(
+                on: reason.peer.map(name) ?? "several machines",
+                of: isLibrary ? "the program" : "raftd")
         }
         // A leader's silence is no reason to blame it if the peer that missed it has restarted or
         // has lacked a majority. That peer may have been the one that was gone.
@@ -34,14 +37,14 @@ extension Outage {
 }
 
 extension Outage.Cause {
-    fileprivate func description(on machine: String) -> String {
+    fileprivate func description(on machine: String, of program: String) -> String {
         switch self {
         case .idle, .ended: "the service stopped on \(machine)"
         case .steppedDown: "\(machine) gave up the leadership"
         case .requested: "\(machine) handed over on request"
         case .drained: "\(machine) was drained"
         case .paused: "maintenance on \(machine), during raftctl pause"
-        case .stopped: "raftd was stopped or restarted on \(machine)"
+        case .stopped: "\(program) was stopped or restarted on \(machine)"
         case .shutdown: "\(machine) was shut down or rebooted"
         case .removed: "\(machine) left the cluster"
         case .priority: "\(machine) handed over to a preferred machine"
@@ -54,7 +57,7 @@ extension Outage.Cause {
         case .systemdSilent: "systemd did not answer on \(machine)"
         case .network: "the network failed on \(machine)"
         case .lease: "\(machine) could not reach a majority in time"
-        case .died: "raftd died on \(machine)"
+        case .died: "\(program) died on \(machine)"
         case .silent: "\(machine) stopped answering"
         }
     }

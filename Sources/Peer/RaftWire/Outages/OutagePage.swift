@@ -7,6 +7,8 @@ package struct OutagePage: Hashable, Sendable {
     /// How many records to skip for the next page, or `nil` on the last page.
     package var next: UInt64?
     package var clusterID: UInt64?
+    /// Whether the peer is part of another program than `raftd`.
+    package var isLibrary = false
     /// The peer's wall clock.
     package let date: Duration
 
@@ -39,6 +41,7 @@ extension OutagePage: ReplyBody {
         records = try fields.list("outages")
         next = try fields.numberIfPresent("next")
         clusterID = try fields.numberIfPresent("history")
+        isLibrary = try fields.flagIfPresent("library")
         current = try fields.objectIfPresent("current")
         awaitsFirstCheck = try fields.flagIfPresent("unchecked")
     }
@@ -47,6 +50,7 @@ extension OutagePage: ReplyBody {
         try fields.write(date, "now")
         try time.write(to: &fields)
         try fields.writeIfPresent(clusterID, "history")
+        fields.writeIfSet(isLibrary, "library")
         if let current { try fields.write(current, "current") }
         fields.writeIfSet(awaitsFirstCheck, "unchecked")
         try fields.write(records, "outages")

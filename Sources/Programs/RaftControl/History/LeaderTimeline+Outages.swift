@@ -21,11 +21,14 @@ extension LeaderTimeline {
         }
         for entry in reported.entries {
             let index = restoreTenure(of: entry, clock)
-            add(ListedOutage(entry.record, .over, machines, clock), toTenureAt: index)
+            let outage = ListedOutage(
+                entry.record, .over, isLibrary: reported.isLibrary, machines, clock)
+            add(outage, toTenureAt: index)
         }
         if let record = reported.current {
             let outage = ListedOutage(
-                record, reported.awaitsFirstCheck ? .unchecked : .down, machines, clock)
+                record, reported.awaitsFirstCheck ? .unchecked : .down,
+                isLibrary: reported.isLibrary, machines, clock)
             if let last = tenures.last, last.until == nil, !last.isOnlyRecorded {
                 // Under a leader of an earlier release, only a peer that is cut off reports one.
                 if !reported.peersWithoutRecords.contains(last.leadership.leader) {

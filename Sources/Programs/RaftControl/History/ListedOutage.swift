@@ -74,10 +74,13 @@ struct ListedOutage: Equatable {
 }
 
 extension ListedOutage {
-    init(_ record: OutageRecord, _ state: State, _ machines: MachineNames, _ clock: HistoryClock) {
+    init(
+        _ record: OutageRecord, _ state: State, isLibrary: Bool, _ machines: MachineNames,
+        _ clock: HistoryClock
+    ) {
         self.init(
             outage: record.outage, since: clock.time(of: record.startDate), state: state,
-            why: record.outage.explanation {
+            why: record.outage.explanation(isLibrary: isLibrary) {
                 record.host(of: $0)?.printable ?? machines.name(of: $0)
             },
             times: record.repeats + 1)
