@@ -44,7 +44,9 @@ struct OutageTests {
     }
 
     /// Returns the timeline of peers that have restarted, and have since followed these leaders.
-    private func timeline(_ pages: OutagePage..., leaders: [UInt64] = [3]) -> LeaderTimeline {
+    private func timeline(
+        _ pages: OutagePage..., leaders: [UInt64] = [3], missing: [UnreachableReason?] = []
+    ) -> LeaderTimeline {
         let changes = leaders.map {
             ReportedLeaderChanges.Change(
                 term: Term($0), leader: NodeID($0), cause: "handover", at: eventTime($0),
@@ -60,7 +62,8 @@ struct OutageTests {
                 ]
             )
         }
-        timeline.add(MergedOutages(replies, clock), MachineNames(configuration), clock)
+        timeline.add(
+            MergedOutages(replies, missing: missing, clock), MachineNames(configuration), clock)
         return timeline
     }
 
@@ -131,9 +134,63 @@ struct OutageTests {
     func current(leaders: [UInt64], ending: String) {
         var page = page()
         page.current = record(.failed, on: 3, endedBy: 3, hoursAgo: 0)
+        page.current?.outage.bound = .atMost
+        let timeline = timeline(page, leaders: leaders)
         #expect(
-            table(timeline(page, leaders: leaders)).last
-                == "07:59:48    12.0 s  -        the service failed on db3; \(ending)")
+            table(timeline, width: 100).last
+                == "07:59:48  12.0 s so far  -        the service failed on db3; \(ending)")
+        #expect(!table(timeline, width: nil).joined().contains("at most"))
+    }
+
+    @Test(
+        "a peer without a leader proves no outage if the missing peers could have one",
+        arguments: [
+            ([.noAnswer, .noAnswer], false, false), ([.noAnswer, .refused], false, true),
+            ([.refused, .refused], false, true), ([.refused, .refused], true, false),
+        ] as [([UnreachableReason?], Bool, Bool)])
+    func isolatedPeer(missing: [UnreachableReason?], hasRestarted: Bool, isProven: Bool) throws {
+        var page = page()
+        page.current = record(.silent, on: 3, endedBy: 3, hoursAgo: 0)
+        page.current?.outage.wereAllPeersDown = hasRestarted
+        let row = try #require(table(timeline(page, leaders: [], missing: missing)).last)
+        #expect(
+            row
+                == (isProven
+                    ? "07:59:48  12.0 s so far  -        db3 stopped answering; no leader now"
+                    : "07:59:48   unknown  -        db1 still hears no leader"))
+    }
+
+    @Test("in a pipe, an election within an outage has the cause of that outage")
+    func electionWithinOutage() {
+        let timeline = timeline(
+            page(record(.failed, on: 1, endedBy: 3, hoursAgo: 0)), leaders: [1, 2, 3])
+        let why = "during an outage: the service failed on db1"
+        #expect(table(timeline, width: nil)[2].hasSuffix(why))
+        let json = timeline.historyJSON(of: configuration, at: clock.now, clock: clock.timestamp)
+        #expect(json.contains(why))
+    }
+
+    @Test(
+        "the peers' copies of a power cut give their median, in which an unknown length has no vote",
+        arguments: [([9, 7_200, 9], 9), ([9, 7_200], 7_200), ([nil, nil, 60], 60)]
+            as [([Int?], Int)])
+    func medianLength(seconds: [Int?], expected: Int) {
+        let pages = zip(UInt64(1)..., seconds).map { id, seconds in
+            var copy = record(.silent, on: 2, endedBy: 3, hoursAgo: 1)
+            copy.outage.length = .seconds(seconds ?? 100)
+            copy.outage.bound = seconds == nil ? .unknown : .atMost
+            return (peer: NodeID(id), pages: [page(copy)])
+        }
+        #expect(
+            MergedOutages(pages).entries.map(\.record.outage.knownLength) == [.seconds(expected)])
+    }
+
+    @Test("the death of a library's peer is not that of raftd", arguments: [false, true])
+    func library(isLibrary: Bool) {
+        var page = page(record(.died, on: 2, endedBy: 3, hoursAgo: 1))
+        page.isLibrary = isLibrary
+        let program = isLibrary ? "the program" : "raftd"
+        #expect(timeline(page).outages.map(\.why) == ["\(program) died on db2"])
     }
 
     @Test("a peer's wrong clock does not change the date")

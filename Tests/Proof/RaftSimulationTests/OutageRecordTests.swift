@@ -49,10 +49,45 @@ struct OutageRecordTests {
         #expect(night.run.cluster.violations == [])
     }
 
-    private func settings(for service: GuardPlan.ServiceKind, peers: Int = 3) -> Settings {
+    @Test(
+        "a length is true after a cut of the whole network, and after a boot with wrong clocks",
+        arguments: [Incident.cutNetwork, .blackoutWithClocksBehind, .blackoutWithClocksAhead])
+    func blindPeers(incident: Incident) {
+        var night = NightOfIncidents(settings(for: .nothing))
+        night.verify(incident)
+        #expect(night.run.cluster.violations == [])
+    }
+
+    @Test("a step of one clock does not change the length of a power cut")
+    func steppedClock() {
+        var night = NightOfIncidents(settings(for: .nothing))
+        night.verify(.blackout)
+        night.verifyOneClockChangesNoLength()
+        #expect(night.run.cluster.violations == [])
+    }
+
+    @Test("a follower that hears nobody after its reboot invents no outage")
+    func isolatedPeer() {
+        var night = NightOfIncidents(settings(for: .nothing))
+        night.verifyIsolatedPeerInventsNoOutage()
+        #expect(night.run.cluster.violations == [])
+    }
+
+    @Test(
+        "without a check, the outages of a service that never comes up are lower bounds",
+        arguments: [GuardPlan.ServiceKind.units, .command])
+    func neverUp(service: GuardPlan.ServiceKind) {
+        var night = NightOfIncidents(settings(for: service, hasCheck: false))
+        night.verifyServiceThatNeverComesUp()
+        #expect(night.run.cluster.violations == [])
+    }
+
+    private func settings(for service: GuardPlan.ServiceKind, peers: Int = 3, hasCheck: Bool = true)
+        -> Settings
+    {
         var settings = Settings(peers: peers, seed: 1)
         let plan = GuardPlan(
-            check: HealthCheckPlan(startupGrace: .seconds(3)), service: service,
+            check: hasCheck ? HealthCheckPlan(startupGrace: .seconds(3)) : nil, service: service,
             holdsAddress: service != .command)
         settings.hasGuards = true
         settings.unitRestart.delay = .seconds(2)

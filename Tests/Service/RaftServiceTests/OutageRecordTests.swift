@@ -12,8 +12,10 @@ struct OutageRecordTests {
     private let started = GuardReport.started(Term(5), process: 812)
     private let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(7))))
 
-    /// Returns the leader of term 5, whose service has been up for a second.
-    private func serving(_ plan: GuardPlan = GuardPlan(), on scope: HealthCheckScope = .leader)
+    /// Returns the leader of term 5, whose service has been up for some seconds.
+    private func serving(
+        _ plan: GuardPlan = GuardPlan(), on scope: HealthCheckScope = .leader, for seconds: Int = 6
+    )
         -> Rig
     {
         var command = CommandSettings(name: "app", exitPolicy: .restart, plan: plan)
@@ -22,7 +24,7 @@ struct OutageRecordTests {
         rig.take(.wallClock(since1970: Self.date))
         rig.lead()
         rig.report(started, for: 0)
-        rig.report(.checked(.passing), for: 1)
+        rig.report(.checked(.passing), for: seconds)
         return rig
     }
 
@@ -80,6 +82,41 @@ struct OutageRecordTests {
         rig.report(.ended(Term(5), CommandEnd(.status(status), because: .itself)), for: 1)
         rig.report(started, for: 0)
         #expect(rig.outages == (status == 0 ? [] : ["3.0 s: the service failed on 10.0.0.1"]))
+    }
+
+    @Test(
+        "a unit that was stopped, or has exited with 0, has not failed",
+        arguments: [(0, "stopped"), (1, "failed")] as [(UInt32, String)])
+    func stoppedUnit(status: UInt32, verb: String) {
+        var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .units))
+        rig.report(.ended(Term(5), CommandEnd(.status(status), because: .itself)), for: 1)
+        rig.report(started, for: 0)
+        rig.report(.checked(.passing), for: 0)
+        #expect(rig.outages == ["1.0 s: the service \(verb) on 10.0.0.1"])
+    }
+
+    @Test(
+        "without a check, the outage after a run of less than 5 s is a lower bound",
+        arguments: [(3, "at least 1.0 s"), (6, "1.0 s")])
+    func unprovenRun(seconds: Int, length: String) {
+        var rig = serving(for: seconds)
+        rig.report(.ended(Term(5), CommandEnd(.status(1), because: .itself)), for: 1)
+        rig.report(started, for: 0)
+        #expect(rig.outages == ["\(length): the service failed on 10.0.0.1"])
+    }
+
+    @Test("a new record is not flushed at once, when the next vote might have to wait for it")
+    func delayedSave() {
+        var rig = serving()
+        rig.report(.ended(Term(5), CommandEnd(.status(1), because: .itself)), for: 1)
+        rig.take(.guardReport(started))
+        let recordTime = rig.now
+        var saveTimes = rig.actions.peer.history == nil ? [] : [recordTime]
+        rig.run(for: .seconds(2)) { rig in
+            if rig.actions.peer.history != nil { saveTimes.append(rig.now) }
+            rig.replyAsPeers()
+        }
+        #expect(saveTimes.map { $0 - recordTime >= .milliseconds(700) } == [true])
     }
 
     @Test("heartbeats carry an outage and its record, and soon afterwards nothing")
@@ -142,7 +179,22 @@ struct OutageRecordTests {
         let sinceBoot = first.outage.length - .seconds(40)
         #expect(records.map { ($0.outage.length - sinceBoot).inWords } == [length])
         #expect(rig.server.peer.historyToSave(at: rig.now)?.records == records)
-        #expect(records.first?.supersedes(first) == (length != "40.0 s"))
+    }
+
+    @Test(
+        "a clock that is set an hour after the boot corrects a power cut only if it was known to be wrong",
+        arguments: [(40, false), (-60, true)])
+    func clockIsSetMuchLater(timeSinceSave: Int, isCorrected: Bool) throws {
+        let old = serving()
+        let saved = try #require(old.server.peer.historyToSave(at: old.now))
+        let rig = restart(from: saved, at: saved.lastUpdate.date + .seconds(timeSinceSave))
+        var peer = rig.server.peer
+        let later = rig.now + .seconds(3_600)
+        for _ in 1...2 {
+            peer.setWallClock(to: peer.wallClock.date(at: later) + .seconds(7_200), at: later)
+        }
+        let length = try #require(peer.outagePage(at: later).records.first?.outage.knownLength)
+        #expect((length.milliseconds + 1_800_000) / 3_600_000 == (isCorrected ? 2 : 0))
     }
 
     @Test(
@@ -160,11 +212,13 @@ struct OutageRecordTests {
         #expect(rig.server.peer.outages.records.first == (difference == 0 ? record : nil))
     }
 
-    private func record(_ number: Int, _ cause: Outage.Cause, endingAt seconds: Int) -> OutageRecord
-    {
+    private func record(
+        _ number: Int, _ cause: Outage.Cause, endingAt seconds: Int,
+        lasting length: Duration = .seconds(2)
+    ) -> OutageRecord {
         var outage = Outage(
             .init(cause, on: NodeID(1)), id: LeaderTime(Term(5), sequence: UInt64(number)))
-        outage.length = .seconds(2)
+        outage.length = length
         return OutageRecord(
             outage, endDate: Self.date + .seconds(seconds), term: Term(5), leader: NodeID(1))
     }
@@ -184,6 +238,31 @@ struct OutageRecordTests {
         var new = record(9, .silent, endingAt: 90)
         new.outage.wereAllPeersDown = true
         #expect(log.folding(new) == new)
+    }
+
+    @Test("a long outage among short ones keeps a record of its own")
+    func foldingLongOutage() {
+        var log = OutageLog()
+        for number in 1...20 {
+            let length = Duration.seconds(number == 12 ? 30 : 2)
+            log.append(log.folding(record(number, .check, endingAt: 60 * number, lasting: length)))
+        }
+        #expect(log.records.count == 9)
+        #expect(log.records.contains(record(12, .check, endingAt: 720, lasting: .seconds(30))))
+    }
+
+    @Test(
+        "a crash loop is folded while its backoff grows, also if each start is slow",
+        arguments: [0, 60])
+    func foldingGrowingBackoff(startSeconds: Int) {
+        var log = OutageLog()
+        for number in 0..<100 {
+            // Three machines take turns, and each doubles its own backoff.
+            let backoff = min(Duration.milliseconds(100 << min(number / 3, 10)), .seconds(10))
+            let length = backoff + .seconds(startSeconds)
+            log.append(log.folding(record(number, .failed, endingAt: 80 * number, lasting: length)))
+        }
+        #expect(log.records.count == 8)
     }
 
     @Test("sequence numbers that jump back and forth do not make a statement older")

@@ -14,17 +14,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Lets a machine's wall clock fall behind, as it does without power and a hardware clock.
-    mutating func delayWallClock(of index: Int, by lag: Duration) {
+    /// Sets a machine's wall clock, which a running peer notices at once.
+    mutating func setWallClock(of index: Int, behindBy lag: Duration) {
         peers[index].wallClockLag = lag
-    }
-
-    /// Lets all wall clocks catch up, as when the machines reach a time server.
-    mutating func setWallClocks() {
-        for index in peers.indices {
-            peers[index].wallClockLag = .zero
-            handle(.wallClock(since1970: wallClockDate(of: index)), at: index)
-        }
+        if peers[index].isUp { handle(.wallClock(since1970: wallClockDate(of: index)), at: index) }
     }
 
     /// Returns what a machine's wall clock shows, as the time since 1970.

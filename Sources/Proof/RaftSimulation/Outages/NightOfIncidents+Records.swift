@@ -14,7 +14,7 @@ extension NightOfIncidents {
         let outages = records.joined().map(\.outage)
         // When the clocks are set, each peer corrects its own copy.
         let count =
-            incident == .blackoutWithoutClocks ? Set(outages.map(\.id)).count : Set(outages).count
+            incident.clockLag != nil ? Set(outages.map(\.id)).count : Set(outages).count
         guard gaps.count == 1, count == 1 else {
             return run.cluster.reportViolation(
                 "\(incident) has caused \(gaps.count) outages and \(count) different records")
@@ -51,12 +51,14 @@ extension NightOfIncidents {
     }
 
     private func hasTrueCause(_ outage: Outage, _ incident: Incident, on host: Int) -> Bool {
-        guard outage.reason == Outage.Reason(incident.cause, on: run.peers[host].id),
+        // After a cut, the followers may elect a leader before the old one can give its reason.
+        let causes = incident == .cutNetwork ? [incident.cause, .silent] : [incident.cause]
+        guard causes.contains(outage.reason.cause), outage.reason.peer == run.peers[host].id,
             outage.laterFailure == nil
         else { return false }
         switch incident {
-        case .blackout, .blackoutWithoutClocks: return outage.wereAllPeersDown
-        case .lostMajority:
+        case _ where incident.isBlackout: return outage.wereAllPeersDown
+        case .lostMajority, .cutNetwork:
             // The cause already names the majority. Only a long absence must be called a loss.
             let absence = Duration.microseconds(repairTime - gaps[0].lowerBound)
             let limit = max(outage.length / 2, run.settings.timing.electionTimeout.upperBound)
@@ -83,7 +85,14 @@ extension NightOfIncidents {
         case nil: break
         case .atMost where incident.isBlackout: longest += .seconds(60)
         case .atMost where incident.silencesLeader: longest += run.settings.timing.heartbeatInterval
+        case .atMost where incident == .cutNetwork:
+            longest += run.settings.timing.heartbeatInterval * 2
+        // The leader cannot tell this from a cut, so it leaves out the rest of its lease.
+        case .atMost where incident == .lostMajority:
+            longest += run.settings.timing.electionTimeout.lowerBound
         case .atMost where outage.wereAllPeersDown: break
+        // Without a check, nobody knows whether a run that has crashed early had served at all.
+        case .atLeast where incident == .crashedService && run.cluster.guardPlan.check == nil: break
         case .atMost, .atLeast, .unknown: return false
         }
         return (shortest...longest).contains(outage.length)
@@ -116,14 +125,25 @@ extension NightOfIncidents {
 extension SimulatedOperator {
     /// Asks a peer for its finished outages, and returns them with the oldest first.
     mutating func fetchOutages(from index: Int) -> [OutageRecord] {
-        var records: [OutageRecord] = []
+        fetchOutagePages(from: index).flatMap(\.records).reversed()
+    }
+
+    /// Returns the lengths and causes that `raftctl history` shows if only these peers answer.
+    mutating func fetchMergedOutages(from answering: [Int]? = nil) -> MergedOutages {
+        let answering = answering ?? Array(peers.indices)
+        let pages = answering.map { (peers[$0].id, fetchOutagePages(from: $0)) }
+        return MergedOutages(pages, silent: peers.count - answering.count)
+    }
+
+    private mutating func fetchOutagePages(from index: Int) -> [OutagePage] {
+        var pages: [OutagePage] = []
         var next: UInt64? = 0
         while let count = next,
             case .outages(let page)? = request(.outages(after: count), from: index, isLossy: false)
         {
-            records += page.records
+            pages.append(page)
             next = page.next
         }
-        return records.reversed()
+        return pages
     }
 }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftServer
 internal import RaftService
 internal import RaftWire
@@ -13,7 +14,7 @@ struct NightOfIncidents {
     private(set) var gaps: [Range<TrueTime>] = []
     private(set) var repairTime = TrueTime.zero
     private var downSince: TrueTime?
-    private var unreachableMachine: Int?
+    private var unreachableMachines: [Int] = []
 
     init(_ settings: Settings) {
         run = SimulatedOperator(settings)
@@ -26,13 +27,17 @@ struct NightOfIncidents {
         let possible = Incident.allCases.filter { $0.isPossible(with: settings) }
         for _ in 0..<4 {
             let incident = run.generator.pick(possible)
-            let allowsAbsence = incident.silencesLeader && incident != .blackoutWithoutClocks
+            let allowsAbsence = incident.silencesLeader && incident.clockLag == nil
             if settings.peers > 2, allowsAbsence, run.generator.oneIn(3) {
                 verifyAfterLongAbsence(incident)
             } else {
                 verify(incident)
             }
+            if incident.isBlackout, settings.peers > 2 { verifyOneClockChangesNoLength() }
         }
+        if settings.peers > 2 { verifyIsolatedPeerInventsNoOutage() }
+        // This comes after the incidents, because later failures would be folded into its records.
+        if settings.command?.plan.check == nil { verifyServiceThatNeverComesUp() }
         verifyRecordsSurviveRollingReboot()
     }
 
@@ -47,7 +52,7 @@ struct NightOfIncidents {
         watch(for: .milliseconds(run.generator.number(in: 6_000...15_000)))
         repair(host)
         awaitService()
-        if incident == .blackoutWithoutClocks { run.cluster.setWallClocks() }
+        if incident.clockLag != nil { setWallClocks() }
         verifyRecord(of: incident, on: host, ignoring: Set(earlier.map(\.outage.id)))
     }
 
@@ -59,6 +64,66 @@ struct NightOfIncidents {
         watch(for: .seconds(70))
         if incident != .blackout { run.cluster.scheduleRestart(of: absent, after: 10_000) }
         verify(incident)
+    }
+
+    /// Steps one wall clock by two hours, as after the suspension of a virtual machine.
+    mutating func verifyOneClockChangesNoLength() {
+        guard run.hasNoViolations else { return }
+        let before = run.fetchMergedOutages().entries.map(\.record.outage.length)
+        let index = run.generator.pick(Array(run.peers.indices))
+        run.cluster.setWallClock(of: index, behindBy: .seconds(-7_200))
+        let after = run.fetchMergedOutages().entries.map(\.record.outage.length)
+        // The peers' copies of a power cut differ, and another one may be the median now.
+        let hasChanged = zip(before, after).contains { abs(($0 - $1).milliseconds) > 35_000 }
+        if hasChanged { run.cluster.reportViolation("its clock has changed a length", by: index) }
+        setWallClocks()
+    }
+
+    /// Reboots a follower into a firewall, and asks only that follower for the history.
+    mutating func verifyIsolatedPeerInventsNoOutage() {
+        guard run.hasNoViolations, let host = run.serviceHost else { return }
+        let isolated = (host + 1) % run.peers.count
+        let before = run.fetchMergedOutages().entries.count
+        gaps = []
+        run.cluster.powerOff(isolated)
+        cutLinks(of: isolated)
+        run.cluster.startDaemon(isolated)
+        watch(for: .seconds(10))
+        let seen = run.fetchMergedOutages(from: [isolated])
+        repair(host)
+        awaitService()
+        guard run.hasNoViolations, gaps.isEmpty else { return }
+        let isStatedAsFact = seen.current != nil && seen.isolatedPeer == nil
+        if isStatedAsFact || run.fetchMergedOutages().entries.count != before {
+            run.cluster.reportViolation("it reports an outage that no client had", by: isolated)
+        }
+    }
+
+    /// Lets a service without a check exit after each start on every machine, before it serves.
+    mutating func verifyServiceThatNeverComesUp() {
+        guard run.hasNoViolations, let host = run.serviceHost else { return }
+        let before = run.fetchMergedOutages().entries.map(\.record.outage)
+        let lifetime = Duration.seconds(3)
+        gaps = []
+        crashServiceOnce(on: host)
+        for index in run.peers.indices {
+            run.cluster.setDefect(.exits(status: 1, after: lifetime, passesCheck: false), at: index)
+        }
+        watch(for: .seconds(20))
+        for index in run.peers.indices { run.cluster.setDefect(nil, at: index) }
+        repair(host)
+        awaitService()
+        let outages = run.fetchMergedOutages().entries.map(\.record.outage)
+            .filter { !before.contains($0) }
+        guard run.hasNoViolations, outages.allSatisfy({ [nil, .atMost].contains($0.bound) }) else {
+            return
+        }
+        // No peer can know that the last run, which went on to work, had not served from its start.
+        let shown = outages.map(\.length).reduce(lifetime + .seconds(1), +)
+        let missed = Duration.microseconds(gaps.map { $0.upperBound - $0.lowerBound }.reduce(0, +))
+        guard shown < missed else { return }
+        run.cluster.reportViolation(
+            "a service that never came up for \(missed.milliseconds) ms has the wrong length")
     }
 
     mutating func verifyRecordsSurviveRollingReboot() {
@@ -87,20 +152,30 @@ struct NightOfIncidents {
         case .powerCut: run.cluster.powerOff(host)
         case .lostMajority: for index in followers { run.cluster.powerOff(index) }
         case .blackout: for index in run.peers.indices { run.cluster.powerOff(index) }
-        case .blackoutWithoutClocks:
+        case .blackoutWithoutClocks, .blackoutWithClocksBehind, .blackoutWithClocksAhead:
             for index in run.peers.indices { run.cluster.powerOff(index) }
-            watch(for: .seconds(100))
+            watch(for: Incident.longBlackout)
             for index in run.peers.indices {
-                run.cluster.delayWallClock(of: index, by: .seconds(100))
+                run.cluster.setWallClock(of: index, behindBy: incident.clockLag ?? .zero)
             }
         case .freeze: freeze(host)
-        case .cutCable:
-            unreachableMachine = host
-            for index in followers {
-                run.cluster.network[host, index].cutUntil = .never
-                run.cluster.network[index, host].cutUntil = .never
-            }
+        case .cutCable: cutLinks(of: host)
+        case .cutNetwork: for index in run.peers.indices { cutLinks(of: index) }
         }
+    }
+
+    private mutating func cutLinks(of machine: Int) {
+        unreachableMachines.append(machine)
+        for index in run.peers.indices where index != machine {
+            run.cluster.network[machine, index].cutUntil = .never
+            run.cluster.network[index, machine].cutUntil = .never
+        }
+    }
+
+    /// Lets all machines reach a time server, and gives them time to save their history.
+    private mutating func setWallClocks() {
+        for index in run.peers.indices { run.cluster.setWallClock(of: index, behindBy: .zero) }
+        watch(for: .seconds(2))
     }
 
     private mutating func crashServiceOnce(on host: Int) {
@@ -112,14 +187,14 @@ struct NightOfIncidents {
 
     private mutating func freeze(_ host: Int) {
         let duration = run.settings.longestTimeout * run.generator.number(in: 10...20) / 10
-        unreachableMachine = host
+        unreachableMachines = [host]
         run.cluster.suspendDaemon(host, for: duration)
         _ = run.cluster.suspendGuard(of: host, for: duration)
         run.cluster.suspendShellProcess(of: host, for: duration)
         // The service is stopped as soon as the machine wakes, so that moment does not count.
         watch(for: .microseconds(duration))
         watch(for: .seconds(1)) { !$0.hasWorkingService(host) }
-        unreachableMachine = nil
+        unreachableMachines = []
     }
 
     private mutating func shutDown(_ index: Int) {
@@ -131,7 +206,7 @@ struct NightOfIncidents {
 
     private mutating func repair(_ host: Int) {
         repairTime = run.now
-        unreachableMachine = nil
+        unreachableMachines = []
         run.cluster.network.endAllLinkCuts()
         if run.peers[host].defect == .failsCheck { run.cluster.setDefect(nil, at: host) }
         if run.peers[host].node.isDrained { run.cluster.sendQuery(.undrain, to: host) }
@@ -155,7 +230,7 @@ struct NightOfIncidents {
     ) {
         let end = run.now + duration.microseconds
         while run.hasNoViolations, run.now < end, !isDone(run.cluster) {
-            if let machine = run.cluster.servingMachine, machine != unreachableMachine {
+            if let machine = run.cluster.servingMachine, !unreachableMachines.contains(machine) {
                 if let start = downSince.take() { gaps.append(start..<run.now) }
             } else if downSince == nil {
                 downSince = run.now
