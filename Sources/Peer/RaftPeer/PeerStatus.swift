@@ -6,6 +6,9 @@ public struct PeerStatus: Hashable, Sendable {
     public internal(set) var term: Term
 
     /// The leader of the current term, or `nil` if the peer knows of none.
+    ///
+    /// A follower gives up on a leader whose port is closed, or that has been silent for about
+    /// an election timeout. The value is then `nil` until the follower hears a leader again.
     public internal(set) var leader: NodeID?
 
     /// Whether this peer believes that it is the leader.

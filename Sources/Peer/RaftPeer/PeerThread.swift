@@ -153,7 +153,7 @@ struct PeerThread: Host, ~Copyable {
         let node = server.peer.node
         mailbox.publish(
             PeerStatus(
-                term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
+                term: node.durable.term, leader: server.trustedLeader, isLeader: node.isLeader,
                 isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
         pendingCalls.isShuttingDown = server.peer.isReadyToExit

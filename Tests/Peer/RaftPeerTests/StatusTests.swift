@@ -3,8 +3,22 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("A peer's catch-up status and listen address", .serialized, .limited)
+@Suite("A peer's status and listen address", .serialized, .limited)
 struct StatusTests {
+    @Test("the last peer names no leader after it has given up on a silent one")
+    func silentLeader() async throws {
+        try await Trio.running(timing: Trio.slowTiming) { trio in
+            let (leader, _) = try await trio.leader()
+            let followers = trio.cluster.ids.filter { $0 != leader }
+            let last = try #require(trio.peers[followers[0]])
+            try await trio.stop(followers[1])
+            try await trio.freeze(leader)
+            try await waitUntil("no leader") { await last.status.leader == nil }
+            await #expect(throws: PeerError.notLeader(nil)) { try await last.propose([1]) }
+            await #expect(throws: PeerError.notLeader(nil)) { try await last.read { $0.sum } }
+        }
+    }
+
     @Test("a restarted follower reports that it has caught up only after it has applied the log")
     func caughtUp() async throws {
         try await Trio.running(timing: Trio.slowTiming) { trio in

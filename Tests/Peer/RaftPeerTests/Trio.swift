@@ -22,6 +22,9 @@ final class Trio {
     /// The log lines of all peers.
     let lines = Locked([String]())
 
+    /// The gates at which the threads of frozen peers wait.
+    private let logGates = Locked([NodeID: Gate]())
+
     /// A timing that is slow enough that a busy test machine does not cause an election.
     static let slowTiming = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
 
@@ -58,7 +61,10 @@ final class Trio {
         try Peer(
             machine, configuration: configuration, id: id,
             dataDirectory: cluster.directory.file("data-\(id)")
-        ) { [lines] line in lines.withLock { $0.append(line) } }
+        ) { [lines, logGates] line in
+            lines.withLock { $0.append(line) }
+            logGates.withLock { $0[id] }?.pass()
+        }
     }
 
     @discardableResult
@@ -73,7 +79,17 @@ final class Trio {
         return peer
     }
 
+    /// Blocks a peer's thread in its `log` closure, so that it falls silent without a hand-over.
+    func freeze(_ id: NodeID) async throws {
+        let gate = Gate()
+        logGates.withLock { $0[id] = gate }
+        // Every reload logs a line.
+        try peers[id]?.reload()
+        try await gate.waitForArrivals(1)
+    }
+
     func openGates() {
+        for gate in logGates.withLock({ $0.values }) { gate.open() }
         for machine in stateMachines.values {
             for gate in [machine.applying, machine.saving] { gate?.open() }
         }

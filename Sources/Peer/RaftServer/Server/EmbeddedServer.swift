@@ -79,11 +79,18 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private var attempts: LeaderWorkAttempts?
     private var health = StateMachineHealth()
 
+    /// The leader that the program is told about, as of the last step.
+    package private(set) var trustedLeader: NodeID?
+
     package init(_ peer: RaftServer<Machine>) { self.peer = peer }
 
     package var deadline: Instant {
         @_specialize(where Machine == DetachedStateMachine)
-        get { peer.deadline.orEarlier(work.nextUpdateTime(for: peer.node)) }
+        get {
+            // A follower that does not probe would otherwise sleep until its election timer.
+            let trustEnd = trustedLeader == nil ? nil : peer.node.leaderTrustEnd
+            return peer.deadline.orEarlier(work.nextUpdateTime(for: peer.node)).orEarlier(trustEnd)
+        }
     }
 
     package static func makeInput(_ input: ServerInput) -> Input { .peer(input) }
@@ -94,6 +101,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var step = peer.beginStep(at: now, using: &generator)
         let order = handleInputs(inputs, &step)
         peer.finishStep(&step, using: &generator)
+        trustedLeader = peer.node.trustedLeader(at: now)
         return makeOutput(&step, with: order)
     }
 
@@ -136,9 +144,17 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var actions = Actions()
         if let order { actions.orders = [order] }
         actions.jobs = step.stateMachineJobs
-        actions.responses = step.responses
+        actions.responses = step.responses.map(omittingLostLeader)
         actions.hasStopped = peer.isReadyToExit
         return step.makeOutput(adding: actions)
+    }
+
+    /// Keeps a refusal from sending the caller to a leader that this peer has given up on.
+    private func omittingLostLeader(from response: ClientResponse) -> ClientResponse {
+        guard case .refused(.notLeader) = response.outcome, trustedLeader == nil else {
+            return response
+        }
+        return ClientResponse(ticket: response.ticket, outcome: .refused(.notLeader(nil)))
     }
 
     /// Begins an outage in `raftctl history`, if the work is running.

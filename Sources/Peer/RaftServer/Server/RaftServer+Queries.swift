@@ -268,7 +268,7 @@ extension RaftServer {
             mayVote: node.hasFullVote, configuration: advertisedConfiguration,
             key: authentication.signingKey.map { "\($0)" })
         report.hasLeaderGivenWay = node.hasLeaderGivenWay
-        report.hasLostLeader = node.leader != nil && !node.isLeader && !node.isLeaderAlive(at: now)
+        report.hasLostLeader = node.trustedLeader(at: now) != node.leader
         if node.leader == nil, let needed = node.durable.votingRights?.log, needed > node.log.last {
             report.lostEntry = needed
         }

@@ -36,6 +36,19 @@ extension RaftNode {
         }
     }
 
+    /// Returns the leader, unless this peer is a follower that has given up on it.
+    ///
+    /// `leader` keeps naming a dead leader until the next election, which never comes if the
+    /// majority is lost.
+    package func trustedLeader(at now: Instant) -> NodeID? {
+        isLeader || isLeaderAlive(at: now) ? leader : nil
+    }
+
+    /// When a follower gives up on its leader at the latest, unless it hears from the leader again.
+    package var leaderTrustEnd: Instant? {
+        role.follower?.lastContact.map { $0 + timing.electionTimeout.lowerBound }
+    }
+
     /// Returns a refusal if granting the vote could disrupt a live leader, or `nil` if the paper's
     /// rules should decide.
     ///
