@@ -126,8 +126,24 @@ public final class Peer<Machine: StateMachine>: Sendable {
         try mailbox.markRunning()
         _ = mailbox.post(.input(.workExpected))
         try await withThrowingDiscardingTaskGroup { group in
-            group.addTask { try await self.runWheneverLeading(work) }
+            group.addTask { try await self.runUntilPeerStops(work) }
             group.addTask { try await self.runThread() }
+        }
+    }
+
+    /// Runs the work whenever this peer leads, and passes a cancellation on to it only after the
+    /// peer has been asked to stop.
+    ///
+    /// Otherwise, quick work could end first, and `raftctl history` would not learn why.
+    private func runUntilPeerStops(_ work: @escaping @Sendable (Term) async throws -> Void)
+        async throws
+    {
+        let runs = Task { try await runWheneverLeading(work) }
+        try await withTaskCancellationHandler {
+            try await runs.value
+        } onCancel: {
+            _ = mailbox.post(.input(.stop))
+            runs.cancel()
         }
     }
 

@@ -173,6 +173,19 @@ extension Trio {
         return try client.fetchClusterView(until: .now + .seconds(1)).report(of: id)?.members
     }
 
+    /// The finished outages that a running peer would report to `raftctl history`.
+    func outages(of id: NodeID) async throws -> [OutageRecord] {
+        let client = try ClusterClient(cluster.configuration)
+        let index = try #require(cluster.ids.firstIndex(of: id))
+        return try await eventually("the outages") {
+            let replies = try client.fetchReplies(
+                to: .outages(after: 0), ofPeersAt: [index], until: .now + .seconds(1)
+            ).flatMap(\.replies)
+            guard case .outages(let page)? = replies.first?.reply else { return nil }
+            return page.records
+        }
+    }
+
     /// What `raftctl check` would say.
     func verdict() throws -> Verdict {
         try ClusterClient(cluster.configuration).fetchClusterView(until: .now + .seconds(1)).verdict

@@ -24,6 +24,9 @@ struct WorkEnd: Sendable, CustomTestStringConvertible {
         case obeysCancellation
         case followersAreDrained
         case transferIsRequested
+        case peerIsStopped
+        /// The work obeys so quickly that its end arrives in the same step as the request to stop.
+        case peerIsStoppedWithQuickWork
         case leaseRunsOut
     }
 
@@ -59,6 +62,8 @@ extension Rig {
         case .obeysCancellation: take([.workEnded, .workWaiting])
         case .followersAreDrained: isWillingToLead = false
         case .transferIsRequested: _ = ask(.transfer(to: nil))
+        case .peerIsStopped: take(.stop)
+        case .peerIsStoppedWithQuickWork: take([.stop, .workEnded])
         case .leaseRunsOut: run(for: .milliseconds(280))
         }
     }
@@ -133,6 +138,24 @@ extension WorkEnd {
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
             history: stopped at 6303 ms
+            reaction: hands over
+            """),
+        WorkEnd(
+            "the peer is stopped, and the work ends at once",
+            [.leads(1), .peerIsStoppedWithQuickWork],
+            """
+            report: idle for 0 ms, exits 0
+            health: failed runs 0, failed on []
+            history: stopped at 1303 ms
+            reaction: hands over
+            """),
+        WorkEnd(
+            "the peer is stopped after the work has returned",
+            [.leads(1), .returns, .leads(1), .peerIsStopped],
+            """
+            report: running for 2000 ms, exits 0
+            health: failed runs 0, failed on []
+            history: stopped at 2303 ms
             reaction: hands over
             """),
         WorkEnd(

@@ -211,6 +211,18 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         peer.planResignation()
     }
 
+    /// Begins the shutdown, and with it an outage in `raftctl history`.
+    ///
+    /// The outage cannot wait for the end of the step, because quick work may have ended by then.
+    /// Work that has returned counts as running, so its outage begins here too.
+    private mutating func beginShutdown(_ step: inout ServerStep) {
+        if let term = work.currentRun?.term ?? attempts?.termOfFinishedWork(peer.node) {
+            let down = RunAvailability.down(.stopped, since: step.now, isFromFailedCheck: false)
+            peer.report(.run(down, in: term, at: step.now))
+        }
+        peer.beginShutdown(&step)
+    }
+
     private mutating func handleInput(_ input: Input, _ step: inout ServerStep) {
         switch input {
         case .peer(let input):
@@ -226,7 +238,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .workFinished(let error): finishWork(error: error, &step)
         case .workWaiting: work.markWorkWaitingForLease()
         case .workEnded: work.markWorkEnded()
-        case .stop: if !peer.isStopping { peer.beginShutdown(&step) }
+        case .stop: if !peer.isStopping { beginShutdown(&step) }
         }
     }
 

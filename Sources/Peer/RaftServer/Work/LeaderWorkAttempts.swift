@@ -26,12 +26,16 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         step.log(.workFailed(error, in: term, backoff: history.backoffEnd - step.now))
     }
 
+    /// Returns the term in which the work has returned, if this peer still leads that term.
+    func termOfFinishedWork(_ node: RaftNode) -> Term? {
+        node.isLeader && finishedTerm == node.durable.term ? finishedTerm : nil
+    }
+
     mutating func updateReportedState(
         _ work: LeaderWorkController, _ node: RaftNode, at now: Instant
     ) {
         history.forgetFailureStreakIfOutdated(node, at: now)
-        let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
-        if work.isRunning(at: now) || hasFinishedThisTerm {
+        if work.isRunning(at: now) || termOfFinishedWork(node) != nil {
             enterState(.running, at: now)
             history.recordRunning(since: stateStartTime, isHealthy: true, at: now)
         } else if report.state != .backingOff {
