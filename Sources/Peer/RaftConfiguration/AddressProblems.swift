@@ -49,7 +49,7 @@ extension PeerAddress {
         guard let literal else { return nil }
         if literal.isWildcard {
             return "\(host) is not an address that others can reach; write the machine's own "
-                + "address, and give \(host) to --listen"
+                + "address, and listen at \(host) (--listen, or listen: in the library)"
         }
         if literal.isMulticast || literal.isBroadcast {
             return "\(host) stands for several machines; write the machine's own address"

@@ -9,11 +9,17 @@ extension ClusterConfiguration {
     /// It is several times what 101 peers need.
     private static let maximumFileBytes = 1 << 20
 
+    /// What `raftd` and `raftctl` advise if the cluster file does not exist.
+    package static let adviceToNameAnotherFile = "name another file with --config or RAFT_CONFIG"
+
     /// Reads and validates the cluster file at a path.
     ///
-    /// The error says why the file cannot be read, or describes the first problem in it.
-    package static func load(_ path: String) throws(ConfigurationError) -> ClusterConfiguration {
-        let file = try read(path)
+    /// The error says why the file cannot be read, or describes the first problem in it. If the
+    /// file does not exist, the error ends with `advice`.
+    package static func load(_ path: String, ifMissing advice: String = adviceToNameAnotherFile)
+        throws(ConfigurationError) -> ClusterConfiguration
+    {
+        let file = try TextFile(path, atMost: maximumFileBytes, ifMissing: advice)
         do throws(ConfigurationError) {
             var configuration = try ClusterConfiguration(json: file.bytes, fileName: path)
             configuration.fileName = path
@@ -26,13 +32,7 @@ extension ClusterConfiguration {
 
     /// Returns the text of a cluster file in UTF-8, whichever encoding the file has.
     package static func contents(ofFile path: String) throws(ConfigurationError) -> [UInt8] {
-        try read(path).bytes
-    }
-
-    private static func read(_ path: String) throws(ConfigurationError) -> TextFile {
-        try TextFile(
-            path, atMost: maximumFileBytes,
-            ifMissing: "name another file with --config or RAFT_CONFIG")
+        try TextFile(path, atMost: maximumFileBytes, ifMissing: adviceToNameAnotherFile).bytes
     }
 
     private static func fileTooLargeError(_ path: String) -> ConfigurationError {

@@ -34,19 +34,22 @@ package enum HostFailure: Error, CustomStringConvertible {
     }
 
     /// A one-line message that describes the problem and how to fix it.
-    package var description: String {
+    package var description: String { description(listenOption: "--listen") }
+
+    /// Returns the message for a program in which `listenOption` sets the address to listen at.
+    package func description(listenOption: String) -> String {
         switch self {
         case .storage(let error): "\(error)"
         case .keys(let error): "\(error)"
         case .system(let error) where error.number == .addressInUse:
             "\(error); is this peer running already? Stop what has the address, or choose another"
         case .system(let error) where error.number == .addressNotAvailable:
-            "\(error); the address must be one of this machine's, or use --listen"
+            "\(error); the address must be one of this machine's, or use \(listenOption)"
         case .system(let error) where error.call == "bind" && error.number == .invalidArgument:
             "\(error); an address that begins with fe80 needs its interface: [fe80::1%eth0]:7001"
         case .system(let error): "\(error)"
         case .unknownAddress(let error):
-            "cannot listen at \(error); give an address of this machine with --listen"
+            "cannot listen at \(error); give an address of this machine with \(listenOption)"
         case .copiedDisk(let directory, let cluster, let original):
             "\(directory) is a copy of the data of the peer that still runs at \(original). To "
                 + "clear this machine, run raftctl leave \(cluster), move that directory elsewhere, "

@@ -55,7 +55,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
         listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
     ) throws {
         let cluster = try PeerError.wrappingErrors {
-            let file = try ClusterConfiguration.load(configuration)
+            let file = try ClusterConfiguration.load(
+                configuration, ifMissing: "create it, or pass another path as configuration:")
             return file.addingUnlistedPeer(owning: dataDirectory)?.file ?? file
         }
         guard cluster.peer(id) != nil else {
@@ -76,7 +77,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
         listenAddress = try listen.map(Self.parseListenAddress)
         self.log = log
         readFiles = {
-            let file = try ClusterConfiguration.load(configuration)
+            let file = try ClusterConfiguration.load(
+                configuration, ifMissing: "restore it, and reload again")
             let keys = try PeerFiles.loadKeys(from: keyFile)
             return ReloadedFiles(
                 configuration: file, change: cluster.configurationChange(to: file, for: id),

@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftHost
 
 /// What a peer knows about its cluster.
 public struct PeerStatus: Hashable, Sendable {
@@ -73,18 +74,12 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
     /// Runs a closure, and converts the errors of internal modules into ``failed(_:)``, because
     /// their types are not public.
     static func wrappingErrors<Value>(_ body: () throws -> Value) throws -> Value {
-        do { return try body() } catch {
-            throw error as? PeerError ?? .failed("\(error)".rewordedForLibrary)
+        do {
+            return try body()
+        } catch let failure as HostFailure {
+            throw PeerError.failed(failure.description(listenOption: "the argument listen:"))
+        } catch {
+            throw error as? PeerError ?? .failed("\(error)")
         }
-    }
-}
-
-extension String {
-    /// This message reworded for users of the library instead of operators of `raftd`.
-    ///
-    /// For example, the `--listen` flag becomes the `listen:` argument.
-    var rewordedForLibrary: String {
-        replacing("--listen", with: "the argument listen:").replacing(
-            "RAFT_TERM", with: "the fencing token RAFT_TERM")
     }
 }

@@ -163,7 +163,7 @@ struct PeerThread: Host, ~Copyable {
     mutating func write(_ lines: [LogLine]) {
         guard let log else { return }
         for line in lines where line.level <= logLevel {
-            log("\(line.level.rawValue) peer \(id): \(line.message.rewordedForLibrary)")
+            log("\(line.level.rawValue) peer \(id): \(line.message)")
         }
     }
 

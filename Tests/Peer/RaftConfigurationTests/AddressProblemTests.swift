@@ -57,7 +57,7 @@ struct AddressProblemTests {
     func unusable() throws {
         let words = { (host: String) in
             "peer 1: \(host) is not an address that others can reach; write the machine's own "
-                + "address, and give \(host) to --listen"
+                + "address, and listen at \(host) (--listen, or listen: in the library)"
         }
         #expect(try problems(["0.0.0.0:1", "10.0.0.2:1"]) == [words("0.0.0.0")])
         #expect(try problems(["[::]:1", "10.0.0.2:1"]) == [words("::")])

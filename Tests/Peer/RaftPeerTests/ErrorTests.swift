@@ -31,7 +31,10 @@ struct ErrorTests {
                     dataDirectory: trio.cluster.directory.file("data-1"), keyFile: keys)
             }
         }
-        #expect(await open(1, "/no/cluster.json").contains("/no/cluster.json"))
+        #expect(
+            await open(1, "/no/cluster.json")
+                == "/no/cluster.json: no such file; create it, or pass another path as configuration:"
+        )
         #expect(await open(1, keys: "/no/keys").contains("/no/keys"))
         #expect(await open(9).hasSuffix("has no peer with the id 9"))
         var holder: Peer<Tally>? = try trio.make(Tally(), NodeID(1))

@@ -23,12 +23,12 @@ extension LogLine {
                 + "Otherwise this peer votes when it hears a leader of these peers, \(remedy)")
     }
 
-    init(_ rollback: ClusterMemoryTracker.DiskRollbackEvidence) {
+    init(_ rollback: ClusterMemoryTracker.DiskRollbackEvidence, _ settings: ServerSettings) {
         switch rollback {
         case .ownDisk(let restored, let peer, let term):
             self = .diskRolledBack(to: restored, peer, remembers: term)
         case .termLedTwice(let term, let first, let second):
-            self = .twoLeadersInTerm(term, by: first, and: second)
+            self = .twoLeadersInTerm(term, by: first, and: second, settings)
         }
     }
 
@@ -67,20 +67,24 @@ extension LogLine {
     }
 
     /// Reports that two leaders had the same term, and therefore the same fencing token.
-    static func twoLeadersInTerm(_ term: Term, by first: NodeID, and second: NodeID) -> LogLine {
-        LogLine(
+    static func twoLeadersInTerm(
+        _ term: Term, by first: NodeID, and second: NodeID, _ settings: ServerSettings
+    ) -> LogLine {
+        let token = settings.isLibrary ? "The fencing token" : "RAFT_TERM"
+        return LogLine(
             .error, "termLedTwice", [.term(term), .leader(second), .otherPeer(first)],
             "two leaders had term \(term), first peer \(first) and then peer \(second): the "
-                + "data directory of a peer was rolled back to a snapshot or a backup. RAFT_TERM "
+                + "data directory of a peer was rolled back to a snapshot or a backup. \(token) "
                 + "\(term) was given out twice; run \"raftctl transfer\" for a new one")
     }
 
     /// Warns that terms, and therefore fencing tokens, start at 1 because no peer remembers an
     /// earlier term.
-    static var fencingTokenStartsAtOne: LogLine {
-        LogLine(
+    static func fencingTokenStartsAtOne(_ settings: ServerSettings) -> LogLine {
+        let token = settings.isLibrary ? "the fencing token" : "RAFT_TERM"
+        return LogLine(
             .warning, "tokenBegins", [],
-            "RAFT_TERM begins at 1, because no peer remembers an earlier term. If this cluster has run "
+            "\(token) begins at 1, because no peer remembers an earlier term. If this cluster has run "
                 + "before, its data directories are lost (containers need a volume), and a store that "
                 + "checks the token refuses every write")
     }

@@ -134,7 +134,7 @@ extension LogLine {
             .error, "addressLost", [.text("address", "\(endpoint)")],
             "this machine no longer has the address \(endpoint.hostText), so no other peer can reach "
                 + "this one: give the machine that address again, or tell the cluster its new "
-                + "one with raftctl update --move")
+                + "one (with raftctl update --move, if raftctl init has set it up)")
     }
 
     static func evenMemberCount(_ advice: String) -> Self {
@@ -150,7 +150,7 @@ extension LogLine {
         LogLine(
             .error, "snapshotUnreadable", [],
             "cannot read the snapshot of the cluster's data, and answers no client; "
-                + "install the version of raftd that the other peers run, and restart")
+                + "install the version that the other peers run, and restart")
     }
 
     static func snapshotTooLarge(_ bytes: Int) -> LogLine {
@@ -207,10 +207,12 @@ extension LogLine {
         LogLine(.info, "undrained", [], "is no longer drained: it may lead again")
     }
 
-    static var paused: LogLine {
-        LogLine(
-            .info, "paused", [],
-            "is paused: a failure of the service causes no hand-over until raftctl resume")
+    static func paused(_ settings: ServerSettings) -> LogLine {
+        let effect =
+            settings.isLibrary
+            ? "it does not hand over to a peer with a higher priority"
+            : "a failure of the service causes no hand-over"
+        return LogLine(.info, "paused", [], "is paused: \(effect) until raftctl resume")
     }
 
     static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }

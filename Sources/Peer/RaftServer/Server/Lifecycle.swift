@@ -85,7 +85,7 @@ extension RaftServer {
         if membersPolicy.singleMemberRecordMayBeOutdated(node, at: step.now) {
             for peer in node.learners { sendProbe(to: peer, &step) }
         }
-        if isPaused { step.log(.paused) }
+        if isPaused { step.log(.paused(settings)) }
         if settings.isDrained {
             stepNode(.willingness(false), &step)
             step.log(.drained)

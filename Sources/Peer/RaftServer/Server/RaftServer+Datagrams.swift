@@ -105,7 +105,7 @@ extension RaftServer {
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,
                 at: step.now)
-            step.log(rollback.map(LogLine.init))
+            step.log(rollback.map { LogLine($0, settings) })
             guard !handleDiskRollback(&step) else { return nil }
             adoptRecentRuns(from: message, at: step.now)
             receiveAvailability(update, with: message, from: from, sequence: sequence, at: step.now)

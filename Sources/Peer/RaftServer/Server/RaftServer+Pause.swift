@@ -37,6 +37,6 @@ extension RaftServer {
     private mutating func savePauseState(isPaused: Bool, _ step: inout ServerStep) {
         settings.isPaused = isPaused
         step.save(DurableChange(isPaused: isPaused))
-        step.log(isPaused ? .paused : .resumed)
+        step.log(isPaused ? .paused(settings) : .resumed)
     }
 }

@@ -416,7 +416,7 @@ extension RaftServer {
                     LogLine(observation, of: node, isReconfiguration: cause == .reconfiguration))
             }
             if observation == .bootstrapped, settings.usesFencingTokens {
-                step.log(.fencingTokenStartsAtOne)
+                step.log(.fencingTokenStartsAtOne(settings))
             }
         }
         leaderHistory.updateLeaderContactAndElectionCause(from: node)

@@ -160,6 +160,9 @@ package struct ServerSettings: Hashable, Sendable {
         }
     }
 
+    /// Whether the peer is part of a user's program, which decides the words of some log lines.
+    var isLibrary: Bool { hasCommand == nil }
+
     func address(of id: NodeID) -> String? { file[id]?.address }
 }
 
