@@ -21,8 +21,9 @@ struct RouterTests {
         #expect(rig.dropped(.stranger) == "2")
         #expect(
             rig.messages(of: "portChanged") == [
-                "peer 2 sends from port 1024, not 7001: a router (NAT, a published container port) "
-                    + "has changed it; so it is ignored. If its container was replaced, run "
+                "peer 2 sends from port 1024, not 7001, and is ignored. Check that all peers have "
+                    + "the same port for it. If they do, a router (NAT, a published container "
+                    + "port) may have changed it. If its container was replaced, run "
                     + "this on its machine: conntrack -D -p udp --dport 7001"
             ])
         rig.pass(.seconds(60))

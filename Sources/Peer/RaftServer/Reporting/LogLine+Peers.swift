@@ -48,21 +48,24 @@ extension LogLine {
             "peer \(peer) at \(address) has the address \(hosts)")
     }
 
-    /// Reports that a peer's datagrams come from a different port than the configured one, usually
-    /// because of NAT.
+    /// Reports that a peer's datagrams come from a different port than the configured one.
+    ///
+    /// The datagram does not show whether the port was mistyped, or a router has changed it.
     static func portChanged(
         of peer: NodeID, _ settings: ServerSettings, to source: SocketAddress, _ hasKeys: Bool
     ) -> LogLine {
         let port = settings.address(of: peer)?.split(separator: ":").last ?? "its own"
+        let reaction = hasKeys ? "is answered there if its signature is right" : "is ignored"
         let remedy =
             hasKeys
-            ? "its signature is right, so it is answered there"
-            : "so it is ignored. If its container was replaced, run this on its machine: "
+            ? ""
+            : ". If its container was replaced, run this on its machine: "
                 + "conntrack -D -p udp --dport \(port)"
         return LogLine(
             .warning, "portChanged", [.otherPeer(peer), .text("source", "\(source)")],
-            "peer \(peer) sends from port \(source.port), not \(port): a router (NAT, a published "
-                + "container port) has changed it; \(remedy)")
+            "peer \(peer) sends from port \(source.port), not \(port), and \(reaction). "
+                + "Check that all peers have the same port for it. If they do, a router (NAT, a "
+                + "published container port) may have changed it\(remedy)")
     }
 
     static func configurationMismatch(_ peer: NodeID, _ difference: String) -> LogLine {
