@@ -311,7 +311,7 @@ struct AdviceTests {
 
     @Test("for a new timing, the leader restarts when that gives the new timing a majority")
     func restartOrder() throws {
-        let spread = "if that is the newer file, put it on every machine, and "
+        let spread = "if that is the newer timing, give it to every peer, and "
         try advice(for: .otherTiming, [peer1, peer2, peer3]).gives(
             spread + "restart raftd on peer 2 next")
         let remedy = advice(for: .otherTiming, [peer1, peer2])

@@ -40,7 +40,7 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) \($0.have) a different list of peers than this machine's \($0.fileName)",
-            remedy: spreadFile)
+            remedy: spreadSettings)
     }
 
     /// A peer's cluster file has the same ids and timing as the client's, but differs in
@@ -51,7 +51,7 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) \($0.have) a different \($0.fileName), but the same ids and timing",
-            remedy: spreadFile)
+            remedy: spreadSettings)
     }
 
     /// A peer has reloaded settings that take effect only after a restart.
@@ -91,9 +91,13 @@ extension Finding.Code {
     }
 }
 
-private let spreadFile: Remedy = """
-    after \(mention: "update"), invite every machine; otherwise copy the newer file to every \
-    machine, and reload
+/// The next step for peers whose cluster files differ.
+///
+/// It speaks of settings, because a program that passes them to `RaftPeer` as arguments replaces
+/// its file at each start.
+private let spreadSettings: Remedy = """
+    after \(mention: "update"), invite every machine; otherwise give every peer the newer \
+    settings, and reload or restart it
     """
 
 /// The next step for a peer whose files have new options for the service.
@@ -168,7 +172,7 @@ extension ClusterView {
         }
         return Sentence(
             "\(cause) timing in this machine's \(fileName.printable)",
-            remedy: "if that is the newer file, put it on every machine, and \(step)"
+            remedy: "if that is the newer timing, give it to every peer, and \(step)"
         )
     }
 }
