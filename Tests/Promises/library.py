@@ -64,7 +64,10 @@ LIFECYCLE = """
 protocol Service: Sendable { func run() async throws }
 func cancelWhenGracefulShutdown(_ operation: @Sendable @escaping () async throws -> Void) async rethrows {}
 enum UnixSignal { case sigterm }
-struct Logger { let label: String }
+struct Logger {
+    let label: String
+    func info(_ message: String) {}
+}
 struct ServiceGroup {
     let services: [any Service], gracefulShutdownSignals: [UnixSignal], logger: Logger
     func run() async throws {}
