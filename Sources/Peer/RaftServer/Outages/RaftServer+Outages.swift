@@ -24,7 +24,7 @@ extension RaftServer {
         guard tracksOutages else { return }
         let ended = outages.takeUnannouncedRecords()
         if !ended.isEmpty {
-            step.log(ended.map { .outageEnded($0, isLibrary: settings.hasCommand == nil) })
+            step.log(ended.map { .outageEnded($0, isLibrary: settings.isLibrary) })
             // This leader may not live to send its next heartbeat.
             probeOtherMembers(&step)
         }
@@ -77,7 +77,7 @@ extension RaftServer {
 
     func outagePage(at now: Instant) -> OutagePage {
         var page = outages.page(of: node, date: wallClock.date(at: now), at: now)
-        page.isLibrary = settings.hasCommand == nil
+        page.isLibrary = settings.isLibrary
         return page
     }
 
