@@ -124,8 +124,8 @@ def install(walk):
 
 
 def a_wrong_init(walk):
-    said = walk.first.type(f"{walk.init}{QUICKLY} --check-command 'curl -fsS localhost/helth' --check-grace 1s "
-                           "--check-failures 1", status=1)
+    init = walk.init.replace("localhost", "localhost/helth")
+    said = walk.first.type(f"{init}{QUICKLY} --check-grace 1s --check-failures 1", status=1)
     check("error: 404" in said, said)
     is_plain(walk.first, runs=True)
 
@@ -133,7 +133,8 @@ def a_wrong_init(walk):
 def the_right_init(walk):
     walk.ask(ADDRESS)
     walk.watch.hosts.append(walk.first)
-    for line in walk.init + QUICKLY, *walk.invitations:
+    # The manual later sets the README's check, which must then be a change.
+    for line in walk.init.replace("localhost", "127.0.0.1") + QUICKLY, *walk.invitations:
         walk.type_line(walk.first, line)
     walk.settles()
     walk.first.type("raftctl --timeout 30s put cursor 42")
