@@ -183,6 +183,7 @@ private func encodedWords(for end: CommandEnd) -> String {
 private func encodedWords(for unit: CommandEnd.UnitEnd?) -> String {
     guard let unit else { return "" }
     return " unit \(encodedWord(unit.name)) \(encodedWord(unit.event)) \(unit.isPlainExit ? 1 : 0)"
+        + (unit.isClean ? " clean" : "")
 }
 
 private func encodedWord(_ end: ProcessEnd?) -> String {
@@ -222,7 +223,10 @@ extension WordScanner {
             guard let name = readText(), let event = readText(), let flag = readUInt32() else {
                 return nil
             }
-            unit = CommandEnd.UnitEnd(name: name, event: event, isPlainExit: flag == 1)
+            let isClean = peek == "clean"
+            if isClean { _ = next() }
+            unit = CommandEnd.UnitEnd(
+                name: name, event: event, isPlainExit: flag == 1, isClean: isClean)
         }
         guard let cause = isAtEnd ? "" : readText() else { return nil }
         let result = CommandEnd(

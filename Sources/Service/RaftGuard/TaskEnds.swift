@@ -88,6 +88,9 @@ package struct CommandEnd: Hashable, Sendable {
 
         /// Whether the exit status says all that ``event`` does.
         package let isPlainExit: Bool
+
+        /// Whether systemd counts the end as a success, as after `systemctl stop`.
+        package var isClean = false
     }
 
     package init(
@@ -104,6 +107,11 @@ package struct CommandEnd: Hashable, Sendable {
     /// Whether the command appears to have put itself into the background, where the guard cannot
     /// supervise it.
     package var isInBackground: Bool { reason == .itself && leftProcessesRunning }
+
+    /// Whether the service has ended without an error.
+    ///
+    /// A unit that somebody has stopped looks the same as one that has exited with 0.
+    package var isClean: Bool { unit?.isClean ?? (exit == .status(0) && !isInBackground) }
 }
 
 /// The result of the service's most recent health check.

@@ -36,6 +36,13 @@ struct LineTests {
                 CommandEnd(
                     .status(1), because: .itself, cause: "a b",
                     unit: .init(name: "a.service", event: "has stopped", isPlainExit: true))),
+            .ended(
+                Term(7),
+                CommandEnd(
+                    .signal(15), because: .itself, cause: "a b",
+                    unit: .init(
+                        name: "a.service", event: "has stopped", isPlainExit: false, isClean: true))
+            ),
             .checked(.passing),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
             .checked(.failing(inARow: 1, .tookTooLong)),

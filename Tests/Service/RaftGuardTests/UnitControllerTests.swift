@@ -137,7 +137,8 @@ struct UnitControllerTests {
 
                 let text = isAlone ? event : "ended, because app.service \(event)"
                 let unit = CommandEnd.UnitEnd(
-                    name: "app.service", event: text, isPlainExit: isAlone && failure == "exit-code"
+                    name: "app.service", event: text,
+                    isPlainExit: isAlone && failure == "exit-code", isClean: failure == nil
                 )
                 let cause = "\(text): see journalctl -u app.service"
                 let end = CommandEnd(.status(status), because: .itself, cause: cause, unit: unit)

@@ -56,7 +56,8 @@ struct UnitKillTests {
 
     @Test("the report of a failed unit says whether the rest of the service had to be killed")
     mutating func failedUnit() {
-        let unit = CommandEnd.UnitEnd(name: "app.service", event: "has stopped", isPlainExit: false)
+        let unit = CommandEnd.UnitEnd(
+            name: "app.service", event: "has stopped", isPlainExit: false, isClean: true)
         for isCutShort in [false, true] {
             self = Self()
             rig.handle(.unit(.changed))

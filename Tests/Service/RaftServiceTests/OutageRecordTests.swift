@@ -84,15 +84,32 @@ struct OutageRecordTests {
         #expect(rig.outages == (status == 0 ? [] : ["3.0 s: the service failed on 10.0.0.1"]))
     }
 
-    @Test(
-        "a unit that was stopped, or has exited with 0, has not failed",
-        arguments: [(0, "stopped"), (1, "failed")] as [(UInt32, String)])
-    func stoppedUnit(status: UInt32, verb: String) {
+    @Test("a unit has failed only if systemd says so", arguments: [false, true])
+    func stoppedUnit(isClean: Bool) {
         var rig = serving(GuardPlan(check: HealthCheckPlan(), service: .units))
-        rig.report(.ended(Term(5), CommandEnd(.status(status), because: .itself)), for: 1)
+        let unit = CommandEnd.UnitEnd(name: "app", event: "", isPlainExit: false, isClean: isClean)
+        rig.report(.ended(Term(5), CommandEnd(.signal(15), because: .itself, unit: unit)), for: 1)
         rig.report(started, for: 0)
         rig.report(.checked(.passing), for: 0)
-        #expect(rig.outages == ["1.0 s: the service \(verb) on 10.0.0.1"])
+        #expect(rig.outages == ["1.0 s: the service \(isClean ? "stopped" : "failed") on 10.0.0.1"])
+    }
+
+    @Test(
+        "an exit with 0 is an outage before the first pass too, and a failed restart keeps its cause",
+        arguments: [false, true])
+    func cleanExit(hasPassed: Bool) {
+        let plan = GuardPlan(check: HealthCheckPlan())
+        var rig = Rig(command: CommandSettings(name: "app", exitPolicy: .restart, plan: plan))
+        rig.lead()
+        rig.report(started, for: 0)
+        if hasPassed { rig.report(.checked(.passing), for: 1) }
+        for status in [0, 1] as [UInt32] {
+            rig.report(.ended(Term(5), CommandEnd(.status(status), because: .itself)), for: 1)
+            rig.report(started, for: 0)
+        }
+        rig.report(.checked(.passing), for: 0)
+        let length = hasPassed ? "2.0 s" : "at least 2.0 s"
+        #expect(rig.outages == ["\(length): the service stopped on 10.0.0.1"])
     }
 
     @Test(

@@ -88,7 +88,7 @@ extension OutageHistory {
         case .down(let cause, let start, let isFromFailedCheck, let isCleanExit):
             if awaitsFirstCheck, cause.isPlanned { tracker.markPossiblyUp() }
             tracker.markDown(
-                isCleanExit ? .ended : cause, since: start, isFromFailedCheck: isFromFailedCheck,
+                cause, since: start, isFromFailedCheck: isFromFailedCheck, isCleanExit: isCleanExit,
                 on: node, at: now)
             if wasAssumedUp, cause == .failed { tracker.markPossiblyNeverUp() }
         case .up(let end, let isAssumed):

@@ -21,6 +21,8 @@ struct OutageTracker: Hashable, Sendable {
     private var upSince = Instant.zero
     /// The last period in which this leader took no step, as when its machine was frozen.
     private var lastStall: Range<Instant>?
+    /// Whether the cause `ended` is final, so that a failed restart must not replace it.
+    private var hasExitedCleanly = false
     /// When this leader sent the last heartbeat that a majority has answered.
     private var lastQuorumContact = Instant.zero
     /// When this peer was last seen to have neither a leader nor a majority.
@@ -157,13 +159,16 @@ struct OutageTracker: Hashable, Sendable {
     }
 
     /// Begins an outage of this peer's service, or adds a cause to the current one.
+    ///
+    /// A clean exit is recorded as `ended`, but otherwise counts as the failure that `cause` names.
     mutating func markDown(
         _ cause: Outage.Cause, since start: Instant, isFromFailedCheck: Bool,
+        isCleanExit: Bool = false,
         on node: RaftNode, at now: Instant
     ) {
         assert(cause != .idle, "a run is always due")
         defer { assert(!isUp, "a report of a failure never leaves the service up") }
-        let reason = Outage.Reason(cause, on: node.id)
+        let reason = Outage.Reason(isCleanExit ? .ended : cause, on: node.id)
         let isFailure = !cause.isPlanned && cause != .ended
         switch latest.state {
         case .up, .notDue:
@@ -171,8 +176,10 @@ struct OutageTracker: Hashable, Sendable {
             renewStatement(of: node, at: now)
             beginOutage(for: reason, since: start, node.timing, at: now)
             latest.outage?.isFromFailedCheck = isFromFailedCheck
-        case .unexplained where !cause.isPlanned || cause == .shutdown:
+            hasExitedCleanly = isCleanExit
+        case .unexplained where cause == .shutdown || (!cause.isPlanned && !hasExitedCleanly):
             latest.outage?.reason = reason
+            hasExitedCleanly = isCleanExit
         case .unexplained, .down:
             guard isFailure || isFromFailedCheck else { return }
             let failure = isFailure ? reason : .init(.check, on: node.id)
@@ -202,10 +209,10 @@ struct OutageTracker: Hashable, Sendable {
         latest.outage = outage
     }
 
-    /// Marks the length as a bound, because a run was stopped before its first check.
+    /// Marks the length as an upper bound, because a run was stopped before its first check.
     mutating func markPossiblyUp() { latest.outage?.markLength(as: .atMost) }
 
-    /// Marks the length as a bound, because the run before the outage has failed before its proof.
+    /// Marks the length as a lower bound, because the run before it was short and had no check.
     mutating func markPossiblyNeverUp() { latest.outage?.markLength(as: .atLeast) }
 
     /// Takes back the outage of a command that turns out to have finished its work.

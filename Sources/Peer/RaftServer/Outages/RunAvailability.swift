@@ -5,7 +5,7 @@ package import RaftWire
 package enum RunAvailability: Hashable, Sendable {
     /// `isAssumed` says that the service has no check, and has not run long enough to be proven.
     case up(since: Instant, isAssumed: Bool = false)
-    /// `isCleanExit` says that a run which counts as `failed` has ended by itself with status 0.
+    /// `isCleanExit` says that a run which counts as `failed` has ended without an error.
     case down(Outage.Cause, since: Instant, isFromFailedCheck: Bool, isCleanExit: Bool = false)
     /// The run is active, and its first check will show whether it is up.
     case unchecked

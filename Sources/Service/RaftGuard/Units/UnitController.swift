@@ -478,7 +478,7 @@ extension UnitStatus {
         let hasFailedElsewhere = hasFailed && exit == .status(0)
         let end = CommandEnd.UnitEnd(
             name: name, event: isAlone ? event : "ended, because \(name) \(event)",
-            isPlainExit: isAlone && isPlainExit)
+            isPlainExit: isAlone && isPlainExit, isClean: !hasFailed)
         return CommandEnd(
             hasFailedElsewhere ? .status(1) : exit, because: .itself,
             cause: end.eventWithAdvice, unit: end)

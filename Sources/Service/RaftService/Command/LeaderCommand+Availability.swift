@@ -37,9 +37,7 @@ extension LeaderCommand {
         at now: Instant
     ) {
         guard let run, !run.isStandby else { return }
-        // A unit that somebody has stopped looks the same as one that has exited with 0.
-        let isCleanExit =
-            outcome == .crashed && end?.exit == .status(0) && end?.isInBackground == false
+        let isCleanExit = outcome == .crashed && end?.isClean == true
         if isCleanExit, settings.plan.service == .command, settings.plan.check == nil {
             return peer.report(.run(.resting, in: run.term, at: now))
         }
