@@ -261,11 +261,22 @@ struct OutageRecordTests {
     func foldingLongOutage() {
         var log = OutageLog()
         for number in 1...20 {
-            let length = Duration.seconds(number == 12 ? 30 : 2)
+            let length = Duration.seconds([12: 20, 13: 11][number] ?? 2)
             log.append(log.folding(record(number, .check, endingAt: 60 * number, lasting: length)))
         }
         #expect(log.records.count == 9)
-        #expect(log.records.contains(record(12, .check, endingAt: 720, lasting: .seconds(30))))
+        #expect(log.records.contains(record(12, .check, endingAt: 720, lasting: .seconds(20))))
+    }
+
+    @Test("an upper bound is not added to lower bounds")
+    func foldingOppositeBounds() {
+        var log = OutageLog()
+        for number in 1...10 {
+            var new = record(number, .failed, endingAt: 10 * number)
+            new.outage.bound = number < 10 ? .atLeast : .atMost
+            log.append(log.folding(new))
+        }
+        #expect(log.records.suffix(2).map(\.outage.bound) == [.atLeast, .atMost])
     }
 
     @Test(

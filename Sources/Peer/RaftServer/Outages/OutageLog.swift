@@ -45,9 +45,14 @@ struct OutageLog: Hashable, Sendable {
     /// Returns whether an outage has the cause of a record, and is about as long as its outages.
     private static func isRepeat(_ outage: Outage, of record: OutageRecord) -> Bool {
         let average = record.outage.length / (Double(record.repeats) + 1)
+        let shorter = min(average, outage.length)
         let longer = max(average, outage.length)
-        let isAlike = longer <= longestShortOutage || longer <= min(average, outage.length) * 2
-        return isAlike && outage.reason.cause == record.outage.reason.cause
+        let isAlike =
+            shorter > longestShortOutage ? longer <= shorter * 2 : longer <= longestShortOutage
+        // The sum of an upper and a lower bound would be unknown.
+        let bounds = Set([outage.bound, record.outage.bound])
+        return isAlike && bounds != [.atMost, .atLeast]
+            && outage.reason.cause == record.outage.reason.cause
     }
 
     /// Keeps the ages of the records when the wall clock is set, except for those from the file.
