@@ -215,6 +215,22 @@ struct OutageRecordTests {
     }
 
     @Test(
+        "a peer measures a power cut that another has named, whichever has saved later",
+        arguments: [-20, 20])
+    func powerCutNamedByOtherPeer(delay: Int) {
+        let time = LeaderTime(Term(5), sequence: 100_000_000)
+        let update = AvailabilityUpdate(
+            Availability(nil, from: NodeID(2), at: time), date: Self.date)
+        var restored = RestoredHistory(
+            SavedHistory(owner: 1, lastUpdate: update, records: []), at: .zero)
+        restored.setWallClock(to: Self.date + .seconds(1_000), by: .zero, at: .zero)
+        var copy = record(100_000_000 + delay * 1_000_000, .silent, endingAt: 1_000)
+        copy.outage.bound = .atMost
+        copy.outage.wereAllPeersDown = true
+        #expect(restored.correctingPowerCut(copy).outage.length == .seconds(1_000 - delay))
+    }
+
+    @Test(
         "a peer keeps its records across a restart, unless they are another cluster's",
         arguments: [0, 1_000] as [UInt64])
     func owner(difference: UInt64) throws {

@@ -12,7 +12,7 @@ struct RestoredHistory: Hashable, Sendable {
     private let startTime: Instant
     /// The time from the save to this start, by the wall clock as it was set soon afterwards.
     private var downtime: Duration?
-    private var wasClockSet = false
+    private var wasClockStepped = false
     /// The sum of the clock's later steps, as after a suspension, which say nothing of the downtime.
     private var laterSteps = Duration.zero
 
@@ -32,8 +32,8 @@ struct RestoredHistory: Hashable, Sendable {
     mutating func setWallClock(to date: Duration, by jump: Duration, at now: Instant) {
         let isFirstReading = downtime == nil
         if now - startTime < Self.clockSettingPeriod || plausibleDowntime == nil {
-            downtime = date - saved.lastUpdate.date - laterSteps - (now - startTime)
-            wasClockSet = !isFirstReading
+            downtime = date - saved.lastUpdate.date - (now - startTime)
+            wasClockStepped = !isFirstReading
         } else {
             laterSteps += jump
         }
@@ -58,10 +58,11 @@ struct RestoredHistory: Hashable, Sendable {
             plausibleDowntime != nil, let start = startDate(of: outage), start <= record.endDate
         else { return record }
         let length = record.endDate - start
-        // A clock that has not been set may be behind, so it can only prove a longer cut.
+        // A clock that has not been set may be behind, so it can only prove a longer cut. An
+        // unknown length counts as longer than any other.
         let isLonger = outage.knownLength.map { length >= $0 + Self.smallestCorrection } ?? false
         let isShorter = outage.knownLength.map { length <= $0 - Self.smallestCorrection } ?? true
-        guard isLonger || (isShorter && wasClockSet) else { return record }
+        guard isLonger || (isShorter && wasClockStepped) else { return record }
         var corrected = record
         corrected.startDate = .milliseconds(start.milliseconds)
         corrected.outage.length = record.endDate - corrected.startDate
@@ -73,11 +74,12 @@ struct RestoredHistory: Hashable, Sendable {
     private func startDate(of outage: Outage) -> Duration? {
         let last = saved.lastUpdate.availability
         let savedID = last.outage?.id ?? last.time
-        // Another peer may have saved its file a little later, and so have named the outage.
+        // Another peer may have saved its file a little earlier or later, and so have named the outage.
         let delay = outage.id - savedID
+        let longestDelay = HistorySaveSchedule.stampInterval * 2
         let isBeginningKnown = [nil, .atMost].contains(last.outage?.bound)
         guard isBeginningKnown, savedID.term == outage.id.term,
-            (.zero...HistorySaveSchedule.stampInterval * 2) ~= delay
+            abs(delay.milliseconds) <= longestDelay.milliseconds
         else { return nil }
         let saveDate = saved.lastUpdate.date + laterSteps
         return saveDate - last.age - (last.outage?.length ?? .zero) + delay
