@@ -164,7 +164,7 @@ struct OutageTests {
     func electionWithinOutage() {
         let timeline = timeline(
             page(record(.failed, on: 1, endedBy: 3, hoursAgo: 0)), leaders: [1, 2, 3])
-        let why = "during an outage: the service failed on db1"
+        let why = "one of several moves: the service failed on db1"
         #expect(table(timeline, width: nil)[2].hasSuffix(why))
         let json = timeline.historyJSON(of: configuration, at: clock.now, clock: clock.timestamp)
         #expect(json.contains(why))

@@ -578,6 +578,7 @@ def says_when_only_a_minority_remembers(page):
         'no answer from db1 and db3')""")
     check(page.get(ROWS)[0] == "2020-01-02 05:00:00 UTC | unknown | – | db2 still hears no leader", page.get(ROWS))
     page.holds("page.remembered.innerText.includes('no answer from db1 and db3')", "the missing peers are named")
+    page.holds("!player.recording.outages.length", "the timeline marks no outage")
     page.do("recall([ended(4)])")
     page.holds("page['remembered-notice'].hidden", "the notice goes when they answer")
 

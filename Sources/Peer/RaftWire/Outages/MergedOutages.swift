@@ -31,9 +31,9 @@ package struct MergedOutages {
 
     /// Merges the pages of the peers that have answered.
     ///
-    /// Of the others, those that are `silent` may be running, unlike those whose port is `closed`.
+    /// Of the others, those that are `unreachable` may be running, unlike those whose port is `closed`.
     package init(
-        _ pagesByPeer: [(peer: NodeID, pages: [OutagePage])], silent: Int = 0, closed: Int = 0
+        _ pagesByPeer: [(peer: NodeID, pages: [OutagePage])], unreachable: Int = 0, closed: Int = 0
     ) {
         // A machine that was set up again may answer for another cluster with the same name.
         let ids = pagesByPeer.compactMap { $0.pages.first?.clusterID }
@@ -56,10 +56,11 @@ package struct MergedOutages {
         current = record
         awaitsFirstCheck = newest.awaitsFirstCheck
 
-        // A peer that has heard nobody since its start only assumes that the others were down too.
-        // And a firewall can make a port look closed.
-        let unseen = record.outage.wereAllPeersDown ? silent + closed : silent
-        let majority = (pagesByPeer.count + silent + closed) / 2 + 1
+        // If only peer 2 answers, peers 1 and 3 may run the service without it, unless their ports
+        // are closed. Even that is too little for the claim that all peers were down, which peer 2
+        // merely assumes after its start.
+        let unseen = record.outage.wereAllPeersDown ? unreachable + closed : unreachable
+        let majority = (pagesByPeer.count + unreachable + closed) / 2 + 1
         if unseen >= majority { isolatedPeer = peer }
     }
 }

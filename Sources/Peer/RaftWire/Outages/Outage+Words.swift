@@ -11,7 +11,7 @@ extension Outage {
         }
     }
 
-    /// Explains the outage, with the name `raftd` for a peer unless that `isLibrary`.
+    /// Says why the service was down. `isLibrary` says that the peers are not called `raftd`.
     package func explanation(isLibrary: Bool = false, naming name: (NodeID) -> String) -> String {
         func describe(_ reason: Reason) -> String {
             reason.cause.description(

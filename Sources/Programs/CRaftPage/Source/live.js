@@ -218,7 +218,8 @@ class LiveRecording extends Recording {
     const untilNow = (span) => ({ ...span, to: Math.min(span.to, this.end) });
     const outages = this.outages.filter(({ to }) => to < Infinity || isRed).map((one) => {
       const milliseconds = Math.round((untilNow(one).to - one.from) / 1000);
-      const span = one.to < Infinity ? gapWords(milliseconds, one.is) : `${gapWords(milliseconds)} so far`;
+      const span = one.to < Infinity ? gapWords(milliseconds, one.is)
+        : `${gapWords(milliseconds, one.is === "atLeast" ? one.is : undefined)} so far`;
       return { ...untilNow(one), names: [`outage of ${span}`, span] };
     });
     const isExplained = ({ from, to, delay }) => outages.some((one) => (
@@ -263,7 +264,7 @@ class LiveRecording extends Recording {
     const moment = (since) => (Date.parse(since) - ahead - liveSince) * 1000;
     this.tenures = changes.map(({ leader, term, since, isOver, ledMilliseconds }) => (
       { leader, term, from: moment(since), to: moment(since) + ledMilliseconds * 1000 + (isOver ? 0 : BLUR) }));
-    const told = outages.map(({ since, milliseconds, isOver, is, tone }) => {
+    const told = outages.filter(({ unconfirmed }) => !unconfirmed).map(({ since, milliseconds, isOver, is, tone }) => {
       const serverFrom = Date.parse(since) * 1000;
       // A message that the browser handles late puts everything too late, so an earlier position is the better one.
       const known = this.outages.find((one) => Math.abs(one.serverFrom - serverFrom) <= BLUR);

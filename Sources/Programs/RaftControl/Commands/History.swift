@@ -24,7 +24,8 @@ extension Command {
 
                 "At most" counts from the last contact between a leader and the other peers. "At
                 least" means that no peer saw the beginning, as when a service without a check
-                fails soon after its start. A hyphen means that a value is unknown.
+                fails soon after its start. "So far" means that the outage is not over. A hyphen
+                or "unknown" means that the peers which answer could not measure a value.
 
                 Each raftd keeps the last 256 outages on its disk, and adds up those of a crash
                 loop in one line. It forgets other changes of leader when it restarts. A program
@@ -92,7 +93,7 @@ extension ClusterConfiguration {
         let missing = zip(peers, targets).filter { $1.replies.isEmpty }.map(\.0.id)
         guard peers.count - missing.count <= peers.count / 2 else { return nil }
         let names = MachineNames(self).namesJoinedByAnd(missing)
-        return "no answer from \(names), so this is only what a minority has seen"
+        return "no answer from \(names), so this history may be incomplete"
     }
 
     /// Returns the error to report when none of the queried peers has replied within the time

@@ -81,7 +81,7 @@ extension LeaderTimeline.Tenure {
     var electionInWords: String {
         if hasLeaderGivenWay { return LeaseRelease.explanation }
         // Otherwise, each move of a crash loop would read like a planned hand-over.
-        if let whyOfEnclosingOutage { return "during an outage: \(whyOfEnclosingOutage)" }
+        if let whyOfEnclosingOutage { return "one of several moves: \(whyOfEnclosingOutage)" }
         return cause?.leaderChangeCauseDescription ?? ""
     }
 

@@ -76,7 +76,7 @@ struct LeaderTimeline: Equatable {
         var outageBefore: ListedOutage?
         /// The outages that began and ended under this leader, or still last.
         var outages: [ListedOutage] = []
-        /// The cause of the outage, which another tenure has, if the election was part of one.
+        /// If the election was part of an outage that another tenure lists, the cause of that outage.
         var whyOfEnclosingOutage: String?
         /// Whether the tenure is known only from the record of an outage.
         var isOnlyRecorded = false

@@ -14,7 +14,7 @@ extension MergedOutages {
         let closed = missing.count { $0 == .refused }
         self.init(
             replies.map { ($0.peer, $0.pages.compactMap { OutagePage($0, clock) }) },
-            silent: missing.count - closed, closed: closed)
+            unreachable: missing.count - closed, closed: closed)
     }
 }
 

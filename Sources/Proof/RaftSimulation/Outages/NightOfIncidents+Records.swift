@@ -132,7 +132,7 @@ extension SimulatedOperator {
     mutating func fetchMergedOutages(from answering: [Int]? = nil) -> MergedOutages {
         let answering = answering ?? Array(peers.indices)
         let pages = answering.map { (peers[$0].id, fetchOutagePages(from: $0)) }
-        return MergedOutages(pages, silent: peers.count - answering.count)
+        return MergedOutages(pages, unreachable: peers.count - answering.count)
     }
 
     private mutating func fetchOutagePages(from index: Int) -> [OutagePage] {
