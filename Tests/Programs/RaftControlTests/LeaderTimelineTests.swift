@@ -57,9 +57,9 @@ struct LeaderTimelineTests {
         let story = tableText([history(of: 1, [(100, 1, 1), (5_000, 1, nil)])], at: 7_500)
         #expect(
             story == """
-                SINCE  TERM  LEADER  LED FOR  GAP BEFORE  WHY
-                100       1       1    4.9 s           -  no peer knew a leader
-                5000      -  nobody    2.5 s           -  no leader now
+                SINCE  TERM  LEADER       LED FOR  GAP BEFORE  WHY
+                100       1       1         4.9 s           -  no peer knew a leader
+                5000      -  nobody  2.5 s so far           -  no leader now
                 """)
     }
 
