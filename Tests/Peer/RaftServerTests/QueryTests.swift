@@ -150,6 +150,20 @@ struct QueryTests {
     }
 
     @Test(
+        "a peer that was frozen does not date an election by its waking", arguments: [false, true])
+    func historyAfterFreeze(isFrozen: Bool) {
+        var rig = Rig()
+        rig.heartbeat(from: 2)
+        if isFrozen { rig.now = rig.now + .seconds(60) } else { rig.run(for: .seconds(60)) }
+        rig.heartbeat(from: 3, term: 9)
+        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
+            Issue.record("no answer")
+            return
+        }
+        #expect(page.changes.last { $0.leader == NodeID(3) }?.beganEarlier == isFrozen)
+    }
+
+    @Test(
         "even with probing off, the leader history shows a leaderless period as starting at the last heartbeat"
     )
     func historyWithoutProbes() {

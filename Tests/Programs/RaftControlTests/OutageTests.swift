@@ -103,6 +103,19 @@ struct OutageTests {
         #expect(lines.allSatisfy { 1...80 ~= $0.count })
     }
 
+    @Test("a leader's time is an upper bound if no peer has seen its successor begin")
+    func missedElection() {
+        let changes = [1, 2].map { (term: UInt64) in
+            ReportedLeaderChanges.Change(
+                term: Term(term), leader: NodeID(term), cause: nil, at: eventTime(term * 5_000),
+                beganEarlier: term == 2)
+        }
+        var timeline = LeaderTimeline([.init(peer: NodeID(3), changes: changes)])
+        timeline.add(MergedOutages([], clock), MachineNames(configuration), clock)
+        let rows = table(timeline, width: nil)
+        #expect(rows[1].contains("at most 5.0 s") && rows[2].contains("at least 10.0 s"))
+    }
+
     @Test("a pipe and JSON have a row for each leader, dated at its election")
     func pipe() {
         let rows = table(night, width: nil).map { $0.split(separator: " ").joined(separator: " ") }

@@ -1,8 +1,8 @@
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
+@testable import RaftGuard
 @testable import RaftServer
 @testable import RaftService
 

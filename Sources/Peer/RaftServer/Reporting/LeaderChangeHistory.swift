@@ -21,6 +21,9 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// If it has not, the first leader that it hears was elected before this peer started.
     private var hasSeenElection = false
 
+    /// Until when this peer may be reading datagrams that have waited while it was frozen.
+    private var backlogEnd = Instant.zero
+
     private struct TimestampedChange: Hashable, Sendable {
         var change: LeaderChange
         let time: Instant
@@ -43,6 +46,11 @@ struct LeaderChangeHistory: Hashable, Sendable {
     private struct TimeoutNowElection: Hashable, Sendable {
         let term: Term
         let requestedAt: Instant
+    }
+
+    /// Notices that this peer was frozen, because it is far behind the node's `deadline`.
+    mutating func checkForFreeze(deadline: Instant, at now: Instant) {
+        if now > deadline, now - deadline > .seconds(1) { backlogEnd = now + .milliseconds(500) }
     }
 
     /// Adds a leader change to the history if the Raft node's observation shows one.
@@ -76,6 +84,7 @@ struct LeaderChangeHistory: Hashable, Sendable {
         case .following(let leader, let term, let cause):
             recordMissedLeaderLoss(before: term, cause: cause, at: now)
             addChange(leader, in: term, because: cause?.rawValue, at: now)
+            if now < backlogEnd { changes[changes.count - 1].change.beganEarlier = true }
         case .leadershipLost(let term, let reason):
             addChange(nil, in: term, because: reason.kind.rawValue, at: now)
         case .leaderSuspected(_, let cause):

@@ -207,6 +207,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if authentication.hasKeys { step.secrets.source = generator }
         step.log(diskHealth.updateTimeBasedFaults(at: now))
         membersPolicy.beginEventLoopIteration(at: now)
+        leaderHistory.checkForFreeze(deadline: node.deadline, at: now)
         beginOutageStep(at: now)
         return step
     }

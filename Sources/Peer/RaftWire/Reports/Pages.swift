@@ -50,7 +50,7 @@ package struct LeaderChange: Hashable, Sendable {
     /// Whether the reporting peer moves only floating addresses.
     package var isAddressOnly = false
 
-    /// Whether the leader was elected before the reporting peer started.
+    /// Whether the leader was elected before the reporting peer started, or while it was frozen.
     ///
     /// If so, the time of the election is unknown.
     package var beganEarlier: Bool

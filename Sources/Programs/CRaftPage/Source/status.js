@@ -142,11 +142,12 @@ class HistoryTable {
 
   /** A row for a leader, and one for each gap under it. */
   leaderRows(change) {
-    const { since, beganEarlier, leader, term, isOver, ledMilliseconds, gaps = [] } = change;
+    const { since, beganEarlier, endedEarlier, leader, term, isOver, ledMilliseconds, gaps = [] } = change;
     const machine = this.machineOf(change);
     // The peers are asked for what they remember more seldom than for what they are.
     const isLeader = this.leaders.some((peer) => peer.id === leader && peer.term === term);
-    const ledFor = `${beganEarlier ? "at least " : ""}${spanWords(ledMilliseconds * 1000)}`;
+    const bound = beganEarlier ? "at least " : endedEarlier ? "at most " : "";
+    const ledFor = beganEarlier && endedEarlier ? "–" : `${bound}${spanWords(ledMilliseconds * 1000)}`;
     return [[
       this.timeCell(since, beganEarlier), machine, term,
       isOver ? ledFor : isLeader ? "leads now" : "leads no longer",

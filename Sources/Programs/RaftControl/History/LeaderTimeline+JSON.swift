@@ -20,6 +20,7 @@ extension LeaderTimeline {
             if let name = tenure.recordedName { json.write(name, "machine") }
             json.write(clock(tenure.since), "since")
             if tenure.beganEarlier { json.write(true, "beganEarlier") }
+            if tenure.endedEarlier { json.write(true, "endedEarlier") }
             json.write(milliseconds: tenure.leadershipDuration(at: now), "ledMilliseconds")
             json.write(tenure.until != nil, "isOver")
             json.write(milliseconds: tenure.gap, "nobodyBeforeMilliseconds")

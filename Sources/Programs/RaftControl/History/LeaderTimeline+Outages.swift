@@ -86,6 +86,9 @@ extension LeaderTimeline {
             let outage = next == nil ? leaderlessOutage : next?.outageBefore
             let ends = [tenure.isOnlyRecorded ? outage?.since : tenure.until, next?.since]
             tenures[index].until = ends.compactMap(\.self).min().map { max($0, tenure.since) }
+            if let next, next.beganEarlier, let end = tenures[index].until {
+                tenures[index].endedEarlier = next.since - end < Self.minimumLowerBound
+            }
         }
     }
 

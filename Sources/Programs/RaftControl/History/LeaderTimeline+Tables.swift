@@ -85,6 +85,15 @@ extension LeaderTimeline.Tenure {
         return cause?.leaderChangeCauseDescription ?? ""
     }
 
+    private func leadershipCell(at now: Instant) -> Table.Cell {
+        switch (beganEarlier, endedEarlier) {
+        case (false, false): .init(leadershipDuration(at: now), nil)
+        case (true, false): .init(leadershipDuration(at: now), .atLeast)
+        case (false, true): .init(leadershipDuration(at: now), .atMost)
+        case (true, true): "-"
+        }
+    }
+
     /// Returns the row for this tenure, followed by a row for each outage during it.
     fileprivate func leaderTableRows(
         _ machines: MachineNames, at now: Instant, clock: (EventTime) -> String
@@ -95,7 +104,7 @@ extension LeaderTimeline.Tenure {
             recordedName ?? (machines.hasSharedHosts ? "\(leader)" : machines.name(of: leader))
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
-            .init(leadershipDuration(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
+            leadershipCell(at: now), .init(gap, gapBound),
             .init(outageBefore), .init(outageBefore?.whyWithState ?? electionInWords),
         ]
         return outages.reduce(into: [first]) { rows, gap in

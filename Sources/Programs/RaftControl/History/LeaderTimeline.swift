@@ -27,7 +27,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// When a frozen leader wakes up, it steps down, and hears of its successor a moment later.
     /// That moment looks like a short gap, even if the successor was elected long ago.
-    private static let minimumLowerBound = Duration.seconds(1)
+    static let minimumLowerBound = Duration.seconds(1)
 
     /// The period during which one peer was the leader of one term.
     struct Tenure: Equatable {
@@ -46,6 +46,8 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if no peer remembers an end.
         var until: EventTime?
+        /// Whether the tenure really ended before `until`, because no peer saw the next one begin.
+        var endedEarlier = false
         /// Whether the gap between this tenure and the next is only an upper or a lower bound.
         ///
         /// It is `nil` if the gap is exact.

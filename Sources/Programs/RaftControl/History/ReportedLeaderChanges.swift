@@ -15,7 +15,8 @@ struct ReportedLeaderChanges: Equatable {
         let at: EventTime
         /// Whether the election really happened earlier than the time `at`.
         ///
-        /// This is the case if the leader was already in office when the reporting peer started.
+        /// This is the case if the leader was already in office when the reporting peer started
+        /// or woke from a freeze.
         var beganEarlier = false
         /// The gaps of the service, if the peer runs a release that keeps no records.
         var gaps: [ServiceDowntime] = []
