@@ -11,7 +11,9 @@ extension Outage {
         }
     }
 
-    /// Says why the service was down. `isLibrary` says that the peers are not called `raftd`.
+    /// Says why the service was down.
+    ///
+    /// `isLibrary` says that the peers are not called `raftd`.
     package func explanation(isLibrary: Bool = false, naming name: (NodeID) -> String) -> String {
         func describe(_ reason: Reason) -> String {
             reason.cause.description(
