@@ -144,7 +144,7 @@ function placeArrows(items, { isReplay, latency }) {
 
 /** Returns the log in a datagram of a new write, as it was before that write was committed.
 
-    A slow follower may reply after the commit. Its arrow is drawn beside the first reply, where nothing is committed. */
+    A slow follower may reply after the commit. Its arrow is drawn beside the first reply, before the commit. */
 function logBeforeCommit(datagram) {
   const { index } = (datagram.request ?? datagram).entries.at(-1);
   const { commit, entries } = datagram.log;
