@@ -133,8 +133,9 @@ def a_wrong_init(walk):
 def the_right_init(walk):
     walk.ask(ADDRESS)
     walk.watch.hosts.append(walk.first)
-    # The manual later sets the README's check, which must then be a change.
-    for line in walk.init.replace("localhost", "127.0.0.1") + QUICKLY, *walk.invitations:
+    # The next step adds the README's check, as the manual's example of a change does.
+    init, _, _ = walk.init.partition(" --check-command")
+    for line in init + QUICKLY, *walk.invitations:
         walk.type_line(walk.first, line)
     walk.settles()
     walk.first.type("raftctl --timeout 30s put cursor 42")
