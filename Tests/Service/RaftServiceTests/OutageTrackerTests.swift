@@ -54,6 +54,19 @@ struct OutageTrackerTests {
         #expect(describe(outage) == expected)
     }
 
+    @Test(
+        "a power cut of an hour follows an outage that is a lower bound",
+        arguments: [(.lease, "lease, at most 1 h 0 min"), (.failed, "failed, unknown")]
+            as [(Outage.Cause, String)])
+    func powerCut(cause: Outage.Cause, expected: String) {
+        var saved = tracker(after: cause, from: 2, at: .zero).availability(at: .zero)
+        saved.outage?.bound = .atLeast
+        var tracker = OutageTracker(of: NodeID(1), at: .zero)
+        tracker.restore(saved, after: .seconds(3_600), at: .zero)
+        let outage = tracker.outageWithoutLeader(endedBy: .timeout, Timing(), at: .zero)
+        #expect(describe(outage) == expected)
+    }
+
     enum RunEvent { case down(Outage.Cause), resting, possiblyUp, up }
 
     @Test(

@@ -38,4 +38,23 @@ extension Availability {
 extension Outage {
     /// Whether the service should be running, so that this period is worth a record.
     var isDue: Bool { reason.cause != .idle }
+
+    /// Marks the length as an upper bound, because the end of the outage was not measured.
+    ///
+    /// That makes a lower bound unknown, unless it can lack only the time in which a lease ran out.
+    mutating func markAsUpperBound() {
+        if bound == .atLeast, reason.cause.isLossOfContact {
+            length += Self.longestLease
+            bound = nil
+        }
+        markLength(as: .atMost)
+    }
+
+    /// No lease is as long as the shortest election timeout, which has this limit.
+    private static let longestLease = Duration.milliseconds(3_333)
+}
+
+extension Outage.Cause {
+    /// Whether the leader may have lost its clients at the same time as the other peers.
+    var isLossOfContact: Bool { self == .lease || self == .network }
 }

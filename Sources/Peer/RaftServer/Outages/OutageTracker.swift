@@ -91,7 +91,8 @@ struct OutageTracker: Hashable, Sendable {
         guard saved.time > time || (saved.time == time && latest.wereAllPeersDown) else { return }
         var restored = saved
         restored.outage = saved.outageIfLeaderIsLost
-        restored.outage?.markLength(as: elapsed == nil ? .unknown : .atMost)
+        restored.outage?.markAsUpperBound()
+        if elapsed == nil { restored.outage?.markLength(as: .unknown) }
         restored.age += elapsed ?? .zero
         restored.wereAllPeersDown = latest.wereAllPeersDown
         replace(with: restored, at: now)
@@ -137,7 +138,7 @@ struct OutageTracker: Hashable, Sendable {
             outage.reason = loss
         } else if last.hasLeaderVanished(before: election, timing) {
             // The lost leader may have started the service before it could say so.
-            outage.markLength(as: .atMost)
+            outage.markAsUpperBound()
             // Without a majority, the followers may have been the ones that left.
             if isolation == .zero { outage.laterFailure = outage.laterFailure ?? loss }
         }
@@ -193,24 +194,23 @@ struct OutageTracker: Hashable, Sendable {
     ) {
         var outage = Outage(reason, id: time, bound: latest.outage?.bound)
         var start = start
+        let wasCutOff = start - lastQuorumContact > timing.heartbeatInterval * 2
         if reason.cause == .lease, let stall = lastStall, start < stall.upperBound {
             // The service may have stood still too, long before its lease ran out.
             outage.reason.cause = .silent
             outage.markLength(as: .atMost)
             start = min(start, stall.lowerBound)
-        }
-        let wasCutOff = start - lastQuorumContact > timing.heartbeatInterval * 2
-        if isUp, wasCutOff, [.lease, .network].contains(reason.cause) {
-            // The clients may have lost this machine when the other peers did, as with a dead switch.
-            outage.markLength(as: .atMost)
-            start = lastQuorumContact
+        } else if wasCutOff, reason.cause.isLossOfContact {
+            // A firewall between the peers leaves the clients served until now, but a dead switch
+            // has cut them off earlier. This peer cannot tell which it was.
+            outage.markLength(as: .atLeast)
         }
         outage.length = now - max(start, upSince)
         latest.outage = outage
     }
 
     /// Marks the length as an upper bound, because a run was stopped before its first check.
-    mutating func markPossiblyUp() { latest.outage?.markLength(as: .atMost) }
+    mutating func markPossiblyUp() { latest.outage?.markAsUpperBound() }
 
     /// Marks the length as a lower bound, because the run before it was short and had no check.
     mutating func markPossiblyNeverUp() { latest.outage?.markLength(as: .atLeast) }

@@ -72,12 +72,13 @@ struct RestoredHistory: Hashable, Sendable {
 
     /// Returns when an outage began according to the file, or `nil` if the file does not know.
     private func startDate(of outage: Outage) -> Duration? {
-        let last = saved.lastUpdate.availability
+        var last = saved.lastUpdate.availability
+        last.outage?.markAsUpperBound()
         let savedID = last.outage?.id ?? last.time
         // Another peer may have saved its file a little earlier or later, and so have named the outage.
         let delay = outage.id - savedID
         let longestDelay = HistorySaveSchedule.stampInterval * 2
-        let isBeginningKnown = [nil, .atMost].contains(last.outage?.bound)
+        let isBeginningKnown = last.outage?.bound != .unknown
         guard isBeginningKnown, savedID.term == outage.id.term,
             abs(delay.milliseconds) <= longestDelay.milliseconds
         else { return nil }

@@ -22,10 +22,10 @@ extension Command {
                 --check-failures failed checks. It lasts until a check passes. Without a check, or
                 if the first check after a start passes, it lasts until that start.
 
-                "At most" counts from the last contact between a leader and the other peers. "At
-                least" means that no peer saw the beginning, as when a service without a check
-                fails soon after its start. "So far" means that the outage is not over. A hyphen
-                or "unknown" means that the peers which answer could not measure a value.
+                "At most" counts from the last sign of life of a leader that was lost. "At least"
+                means that no peer saw the beginning, as when the network was down, or a service
+                without a check failed soon after its start. "So far" means that the outage is not
+                over. A hyphen or "unknown" stands for a value that the peers could not measure.
 
                 Each raftd keeps the last 256 outages on its disk, and adds up those of a crash
                 loop in one line. It forgets other changes of leader when it restarts. A program

@@ -87,9 +87,10 @@ extension NightOfIncidents {
         case .atMost where incident.silencesLeader: longest += run.settings.timing.heartbeatInterval
         case .atMost where incident == .cutNetwork:
             longest += run.settings.timing.heartbeatInterval * 2
-        // The leader cannot tell this from a cut, so it leaves out the rest of its lease.
-        case .atMost where incident == .lostMajority:
-            longest += run.settings.timing.electionTimeout.lowerBound
+        // The leader cannot tell these two apart, and counts from the end of its lease.
+        case .atLeast where incident == .lostMajority: break
+        case .atLeast where incident == .cutNetwork:
+            shortest -= run.settings.timing.electionTimeout.lowerBound
         case .atMost where outage.wereAllPeersDown: break
         // Without a check, nobody knows whether a run that has crashed early had served at all.
         case .atLeast where incident == .crashedService && run.cluster.guardPlan.check == nil: break
