@@ -6,7 +6,7 @@ package import Raft
 /// The validated contents of the cluster file (`cluster.json`), which names a cluster, its peers
 /// and its timing.
 ///
-/// Peers and clients read the same file, usually with ``load(_:)``. People edit it by hand, so
+/// Peers and clients read the same file, usually with `load`. People edit it by hand, so
 /// parsing is strict and stops at the first problem. An unknown or repeated key is an error, and
 /// each ``ConfigurationError`` says where the problem is, what was expected and what was found. A
 /// few problems that must not stop a running cluster are collected in ``warnings`` instead.
