@@ -61,8 +61,9 @@ extension NightOfIncidents {
         case .lostMajority, .cutNetwork:
             // The cause already names the majority. Only a long absence must be called a loss.
             // After a cut, the record begins later than the client's outage.
-            let start = max(gaps[0].lowerBound, gaps[0].upperBound - outage.length.microseconds)
-            let absence = Duration.microseconds(repairTime - start)
+            let recovery = Duration.microseconds(gaps[0].upperBound - repairTime)
+            let cut = Duration.microseconds(repairTime - gaps[0].lowerBound)
+            let absence = min(cut, outage.length - recovery)
             let limit = max(outage.length / 2, run.settings.timing.electionTimeout.upperBound)
             let wasBrief = absence < limit + .seconds(1)
             return (outage.lackedMajority || wasBrief) && !outage.wereAllPeersDown
