@@ -1,0 +1,90 @@
+import RaftGuard
+import RaftService
+import Testing
+
+@testable import RaftSimulation
+
+@Suite("The delay of the failback to a preferred machine on which the service keeps failing")
+struct FailbackDelayTests {
+    enum Setup: Sendable {
+        /// Only the address moves, under `--check-on all`.
+        case address
+        case addressCheckedOnLeader, unit, command, standby, commandWithOnExitExit
+    }
+
+    enum Failure: Sendable { case crash, failedCheck, missingProgram }
+
+    /// The seconds for which the service stays away, rounded to a multiple of ten.
+    ///
+    /// The first four failures come 10 s after the service has arrived. The fifth comes after a
+    /// healthy minute, and the sixth after 10 s again.
+    static let table: [(Setup, Failure, [Int])] = [
+        (.address, .failedCheck, [30, 30, 30, 30, 30, 30]),
+        (.addressCheckedOnLeader, .failedCheck, [40, 50, 70, 110, 40, 50]),
+        (.unit, .crash, [40, 50, 70, 110, 40, 50]),
+        (.unit, .failedCheck, [40, 50, 70, 110, 40, 50]),
+        (.unit, .missingProgram, [40, 50, 70, 110, 40, 50]),
+        (.command, .crash, [40, 50, 70, 110, 40, 50]),
+        (.command, .failedCheck, [40, 50, 70, 110, 40, 50]),
+        (.command, .missingProgram, [40, 50, 70, 110, 40, 50]),
+        (.standby, .crash, [40, 50, 70, 40, 40, 50]),
+        (.standby, .failedCheck, [40, 50, 40, 50, 40, 50]),
+        (.commandWithOnExitExit, .crash, [30, 40, 50, 70, 30, 40]),
+        (.commandWithOnExitExit, .failedCheck, [30, 40, 50, 70, 30, 40]),
+    ]
+
+    @Test("each setup and kind of failure has the delays of the table", arguments: table)
+    func delays(setup: Setup, failure: Failure, expected: [Int]) {
+        var run = cluster(setup)
+        var delays: [Int] = []
+        for workingSeconds in [10, 10, 10, 10, 70, 10] {
+            run.cluster.run(for: .seconds(workingSeconds))
+            guard let delay = run.measureFailback(to: 0, after: failure.defect) else { break }
+            delays.append(Int((delay / .seconds(10)).rounded()) * 10)
+        }
+        #expect(run.cluster.violations == [])
+        #expect(delays == expected)
+    }
+
+    /// Returns a cluster whose service has just arrived on the preferred peer 1.
+    private func cluster(_ setup: Setup) -> SimulatedOperator {
+        var settings = Settings(peers: 3, seed: 1)
+        settings.requireFault(.priority)
+        settings.priorities = [2, 1, 1]
+        settings.isPreempting = true
+        settings.hasGuards = true
+        settings.command = setup.command
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        _ = run.awaitFailback(to: 0)
+        return run
+    }
+}
+
+extension FailbackDelayTests.Setup {
+    fileprivate var command: CommandSettings {
+        let service: GuardPlan.ServiceKind =
+            switch self {
+            case .address, .addressCheckedOnLeader: .nothing
+            case .unit: .units
+            case .command, .standby, .commandWithOnExitExit: .command
+            }
+        var command = CommandSettings(
+            name: "app", exitPolicy: self == .commandWithOnExitExit ? .exit : .resign,
+            plan: GuardPlan(
+                check: HealthCheckPlan(), service: service, holdsAddress: service == .nothing),
+            isStandby: self == .standby)
+        if self == .address { command.checkScope = .all }
+        return command
+    }
+}
+
+extension FailbackDelayTests.Failure {
+    fileprivate var defect: ServiceDefect {
+        switch self {
+        case .crash: .exits(status: 1, after: .milliseconds(10), passesCheck: false)
+        case .failedCheck: .failsCheck
+        case .missingProgram: .lacksProgram
+        }
+    }
+}
