@@ -150,18 +150,10 @@ extension RaftServer {
         }
     }
 
-    /// Keeps this leader from handing over to a peer with a higher priority for the next 10 s.
-    ///
-    /// `raftctl rehearse` keeps asking for this while the service starts, by requesting a transfer
-    /// to the leader itself. If the command is killed, nothing has to be undone.
-    mutating func postponePreemption(at now: Instant) { nextPreemption = now + .seconds(10) }
-
     private func findPreferredSuccessor(at now: Instant) -> Succession? {
         // Compute this first. As an argument of the call below, it would copy the node in every
         // step.
-        let isPreempting =
-            settings.isPreempting && !isPaused && !reloadState.isServiceOutdated
-            && now >= nextPreemption
+        let isPreempting = allowsFailback(at: now)
         guard let succession = node.preferredSuccession(at: now, isPreempting: isPreempting),
             node.mustHandOver || !postponesFailback(to: succession.successor, at: now)
         else { return nil }

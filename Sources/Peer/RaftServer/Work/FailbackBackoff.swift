@@ -10,7 +10,7 @@ struct FailbackBackoff: Hashable, Sendable {
     /// The earliest time of the next failback.
     private(set) var end = Instant.zero
 
-    private var nextDelay = RunHistory.preemptionDelayRange.lowerBound
+    private var delay = FailbackDelay()
 
     /// Whether no failure has been counted since the last failback.
     private var awaitsOutcome = false
@@ -34,7 +34,7 @@ struct FailbackBackoff: Hashable, Sendable {
         workingSince = nil
         guard awaitsOutcome, runs.failedPeers.contains(peer) else { return }
         awaitsOutcome = false
-        end = now + nextDelay + RaftNode.preemptionDelay
-        nextDelay = min(nextDelay * 2, RunHistory.preemptionDelayRange.upperBound)
+        end = now + delay.length + RaftNode.preemptionDelay
+        delay.double()
     }
 }

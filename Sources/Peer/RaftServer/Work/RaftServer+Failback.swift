@@ -1,8 +1,37 @@
 package import Raft
 
-// Holds back a failback, which is a hand-over to a peer with a higher priority, if the service has
-// failed on that peer.
+// A *failback* is the hand-over from a working leader to a peer with a higher priority. These are
+// all the waits before it.
+//
+// The preferred peer holds it back by setting `Fitness.mustNotPreempt`:
+//
+// - for its `FailbackDelay`, after a failure of the service or a lost lease (`RunHistory`);
+// - for ten minutes after it has resigned for lack of the store's socket (`LeaderCommand`);
+// - while systemd is silent (`LeaderCommand`), or the program is missing (`ServiceHealth`);
+// - while its machine boots (`ServiceServer`);
+// - while its disk is full (`RaftServer+Sending.swift`).
+//
+// The leader's node then waits until that peer has been steady for 30 s (`Successors.mayPreempt`).
+// So a `FailbackDelay` of 10 s keeps the service away for 40 s.
+//
+// Meanwhile, the leader holds it back in this file:
+//
+// - during a pause, a rehearsal, or a change of the service that awaits a restart;
+// - for its own `FailbackDelay` and those 30 s, under `--on-exit exit`;
+// - until its own run has worked or failed, if the last one failed on the preferred peer.
 extension RaftServer {
+    /// Returns whether this leader would hand over to any peer for its priority.
+    func allowsFailback(at now: Instant) -> Bool {
+        settings.isPreempting && !isPaused && !reloadState.isServiceOutdated
+            && now >= nextPreemption
+    }
+
+    /// Keeps this leader from handing over to a peer with a higher priority for the next 10 s.
+    ///
+    /// `raftctl rehearse` keeps asking for this while the service starts, by requesting a transfer
+    /// to the leader itself. If the command is killed, nothing has to be undone.
+    mutating func postponePreemption(at now: Instant) { nextPreemption = now + .seconds(10) }
+
     /// Returns whether this leader should keep the service for now, although `peer` is preferred.
     func postponesFailback(to peer: NodeID, at now: Instant) -> Bool {
         now < failbackBackoffs[peer]?.end ?? .zero || shouldFinishTrial(before: peer, at: now)

@@ -50,13 +50,8 @@ package struct RunHistory: Hashable, Sendable {
     /// It doubles each time, until a run lasts long enough to count as healthy.
     private var nextBackoff = RunHistory.backoffRange.lowerBound
 
-    /// How long this peer will wait before it takes the leadership back, the next time that it
-    /// hands over after a failure.
-    ///
-    /// The delay doubles with each failure, and only a long run on this peer resets it. Otherwise,
-    /// a broken machine with a high priority would take the work away from a healthy machine every
-    /// minute.
-    private var nextPreemptionDelay = RunHistory.preemptionDelayRange.lowerBound
+    /// What the next hand-over after a failure adds to `unpreferredUntil`.
+    private var failbackDelay = FailbackDelay()
 
     /// The latest term that was passed to `recordBadLinks(in:at:)`.
     private var lastTermWithBadLinks = Term.zero
@@ -80,8 +75,6 @@ package struct RunHistory: Hashable, Sendable {
     /// The shortest and the longest backoff before the work is restarted or a failed cleanup is
     /// retried.
     package static let backoffRange = Duration.milliseconds(100)...Duration.seconds(10)
-
-    static let preemptionDelayRange = Duration.seconds(10)...Duration.seconds(1_000)
 
     /// How long a run must last to reset the delays that earlier failures have caused.
     static let healthyRunLength = probationRange.upperBound
@@ -304,9 +297,9 @@ extension RunHistory {
     private mutating func beginBackoff(handsOver: Bool, in term: Term, at now: Instant) {
         backoffEnd = now + nextBackoff
         // A waiting standby has term zero, and no leadership to hand over.
-        if handsOver, term != .zero { avoidPreempting(until: now + nextPreemptionDelay) }
+        if handsOver, term != .zero { avoidPreempting(until: now + failbackDelay.length) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
-        doublePreemptionDelay()
+        failbackDelay.double()
         renewStreak(at: now)
     }
 
@@ -318,14 +311,10 @@ extension RunHistory {
         guard term > lastTermWithBadLinks else { return }
         lastTermWithBadLinks = term
         if hasHadBadLinks {
-            avoidPreempting(until: now + nextPreemptionDelay)
-            doublePreemptionDelay()
+            avoidPreempting(until: now + failbackDelay.length)
+            failbackDelay.double()
         }
         hasHadBadLinks = true
-    }
-
-    private mutating func doublePreemptionDelay() {
-        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelayRange.upperBound)
     }
 
     package mutating func avoidPreempting(until end: Instant) {
@@ -339,7 +328,7 @@ extension RunHistory {
 
     private mutating func resetBackoff() {
         nextBackoff = Self.backoffRange.lowerBound
-        nextPreemptionDelay = Self.preemptionDelayRange.lowerBound
+        failbackDelay = FailbackDelay()
         hasHadBadLinks = false
     }
 }
