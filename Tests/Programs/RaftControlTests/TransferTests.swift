@@ -88,7 +88,7 @@ struct TransferTests {
     }
 
     @Test(
-        "raftctl transfer warns if a peer with a higher priority will soon take over the leadership"
+        "raftctl transfer warns if a peer with a higher priority will take over the leadership"
     )
     func preemption() throws {
         let json = """
@@ -103,8 +103,8 @@ struct TransferTests {
                 .preemptionWarning(for: NodeID(leader), formerLeader: NodeID(former))
         }
         #expect(
-            try warning { _ in } == "db2 is preferred, so the service will move back to db2 in "
-                + "about 30 s. To prevent that, run: raftctl drain db2")
+            try warning { _ in } == "db2 is preferred, so the service will move back to db2 "
+                + "by itself. To prevent that, run: raftctl drain db2")
         #expect(try warning(former: 3) { _ in }?.contains("will move to db2") == true)
         #expect(try warning(leader: 2, former: 1) { _ in } == nil)
         #expect(try warning { $0[1].isDrained = true } == nil)

@@ -29,8 +29,9 @@ extension Command {
                 the move, and exits with 0 even if the service then fails there. To test the service
                 on another machine, use raftctl rehearse MACHINE.
 
-                If another machine is preferred, the service moves on to that machine after about 30
-                s, and transfer warns you. To keep the service off a machine, use raftctl drain.
+                If another machine is preferred, the service moves on to that machine after 30 s,
+                or later if it has kept failing there, and transfer warns you. To keep the service
+                off a machine, use raftctl drain.
 
                 This command needs the key file. If the cluster has no keys, run it on the leader's
                 machine.
@@ -103,7 +104,7 @@ extension CommandContext {
         return CommandError("\(error); \(verdict.text(of: silence))", status: error.status)
     }
 
-    /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
+    /// Prints a warning if a peer with a higher priority will take over from the new leader.
     fileprivate func warnIfLeaderWillBePreempted(
         _ leader: NodeID, formerLeader former: NodeID, _ client: ClusterClient
     ) {
@@ -175,7 +176,8 @@ extension ClusterView {
     /// Returns a warning if a peer with a higher priority will take over from `leader`, and `nil`
     /// otherwise.
     ///
-    /// That happens only in a cluster that has `preempt` turned on.
+    /// That happens only in a cluster that has `preempt` turned on. The warning gives no time,
+    /// because the peers do not report the delay that earlier failures have added.
     func preemptionWarning(for leader: NodeID, formerLeader former: NodeID) -> String? {
         guard let current = peers.first(where: { $0.id == leader }) else { return nil }
         let candidates = peers.filter { candidate in
@@ -191,8 +193,8 @@ extension ClusterView {
         let name = machines.namesJoinedByAnd([preferred.id])
         let subject = current.report?.command == nil ? "the leadership" : setup.subject
         let direction = preferred.id == former ? "back to" : "to"
-        return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
-            + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "
+        return "\(name) is preferred, so \(subject) will move \(direction) \(name) by itself. "
+            + "To prevent that, run: "
             + text(of: .raftctl("drain", machines.argument(for: preferred.id)))
     }
 }
