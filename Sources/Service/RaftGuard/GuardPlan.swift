@@ -215,6 +215,9 @@ package struct HealthCheckPlan: Hashable, Sendable {
     /// A pause turns such a check off even under `--check-on all`.
     package var runsAsRoot = false
 
+    /// How long a new run may last without ever passing the check.
+    package var longestStart: Duration { startupGrace + (interval + timeout) * failures }
+
     package init(
         interval: Duration = .seconds(1), timeout: Duration = .seconds(1), failures: UInt32 = 3,
         startupGrace: Duration = .seconds(10)

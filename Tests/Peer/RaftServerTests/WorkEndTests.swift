@@ -129,7 +129,7 @@ extension WorkEnd {
             history: failed at 1303 ms, failed at 62303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
-            reaction: no failback
+            reaction: nothing
             """),
         WorkEnd(
             "proven work is cancelled for a hand-over",

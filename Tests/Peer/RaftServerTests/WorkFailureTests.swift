@@ -24,14 +24,30 @@ import Testing
         var history = RunHistory(hasCheck: false)
         func delay(after term: UInt64) -> Duration {
             let now = Instant.zero + .seconds(100 * term)
-            for _ in 1...2 { history.recordBadLinks(in: Term(term), at: now) }
-            return max(.zero, history.unpreferredUntil - now)
+            for _ in 1...2 { history.failback.recordBadLinks(in: Term(term), at: now) }
+            return max(.zero, history.failback.endAfterBadLinks - now)
         }
         #expect([1, 2, 3].map(delay) == [.zero, .seconds(10), .seconds(20)])
-        let run = RunHistory.Run(in: Term(3), since: .zero + .seconds(300))
-        history.recordEnd(of: run, as: .stopped, handsOver: true, at: run.start + .seconds(60))
+        let start = Instant.zero + .seconds(300)
+        for seconds in [0, 60] {
+            history.recordRunning(since: start, isHealthy: true, at: start + .seconds(seconds))
+        }
         #expect([4, 5].map(delay) == [.zero, .seconds(10)])
         #expect(history.backoffEnd == .zero)
+    }
+
+    @Test("each failure of the work delays the failback, except the first after a healthy minute")
+    func failbackDelays() {
+        var rig = Rig()
+        rig.isWillingToLead = false
+        rig.take([.workExpected, .workWaiting])
+        rig.lead()
+        let isHeldBack = [1, 62, 1].map { seconds in
+            rig.leadOn(for: .seconds(seconds))
+            rig.take([.workFinished(error: "broken"), .workEnded, .workWaiting])
+            return rig.server.node.host.fitness.mustNotPreempt
+        }
+        #expect(isHeldBack == [true, false, true])
     }
 
     @Test(

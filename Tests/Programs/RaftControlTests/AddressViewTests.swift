@@ -87,6 +87,18 @@ struct AddressViewTests {
         #expect((view.drainBlocker(for: [NodeID(1)]) == nil) == (count == 1))
     }
 
+    @Test("raftctl check warns while a server that has failed waits for the failback")
+    func failedAsLeader() throws {
+        let view = try view(sameAddresses).withModifiedReports {
+            guard $0.id == NodeID(2) else { return }
+            $0.command?.reportedHealth = ServiceHealth()
+            $0.command?.reportedHealth?.hasFailedAsLeader = true
+        }
+        #expect(view.codes == [.failedAsLeader])
+        #expect(view.verdict.passesCheck && view.verdict.isReady)
+        #expect(view.drainBlocker(for: [NodeID(1)]) == nil)
+    }
+
     @Test(
         "a long list of floating addresses is shortened to a summary that does not depend on their order"
     )

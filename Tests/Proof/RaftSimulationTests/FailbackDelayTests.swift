@@ -18,17 +18,20 @@ struct FailbackDelayTests {
     ///
     /// The first four failures come 10 s after the service has arrived. The fifth comes after a
     /// healthy minute, and the sixth after 10 s again.
+    static let usualDelays = [40, 50, 70, 110, 30, 40]
+
     static let table: [(Setup, Failure, [Int])] = [
-        (.address, .failedCheck, [30, 30, 30, 30, 30, 30]),
-        (.addressCheckedOnLeader, .failedCheck, [40, 50, 70, 110, 40, 50]),
-        (.unit, .crash, [40, 50, 70, 110, 40, 50]),
-        (.unit, .failedCheck, [40, 50, 70, 110, 40, 50]),
-        (.unit, .missingProgram, [40, 50, 70, 110, 40, 50]),
-        (.command, .crash, [40, 50, 70, 110, 40, 50]),
-        (.command, .failedCheck, [40, 50, 70, 110, 40, 50]),
-        (.command, .missingProgram, [40, 50, 70, 110, 40, 50]),
-        (.standby, .crash, [40, 50, 70, 40, 40, 50]),
-        (.standby, .failedCheck, [40, 50, 40, 50, 40, 50]),
+        (.address, .failedCheck, usualDelays),
+        (.addressCheckedOnLeader, .failedCheck, usualDelays),
+        (.unit, .crash, usualDelays),
+        (.unit, .failedCheck, usualDelays),
+        (.unit, .missingProgram, usualDelays),
+        (.command, .crash, usualDelays),
+        (.command, .failedCheck, usualDelays),
+        (.command, .missingProgram, usualDelays),
+        (.standby, .crash, usualDelays),
+        (.standby, .failedCheck, usualDelays),
+        // The other peers count only the failures that follow a failback.
         (.commandWithOnExitExit, .crash, [30, 40, 50, 70, 30, 40]),
         (.commandWithOnExitExit, .failedCheck, [30, 40, 50, 70, 30, 40]),
     ]
@@ -46,14 +49,25 @@ struct FailbackDelayTests {
         #expect(delays == expected)
     }
 
+    @Test(
+        "a start period of 90 s is no healthy minute, and no failback cuts it short",
+        arguments: [Setup.unit, .command, .commandWithOnExitExit])
+    func longStartPeriod(setup: Setup) {
+        var run = cluster(setup, check: HealthCheckPlan(startupGrace: .seconds(90)))
+        run.verifyFailbackDelays()
+        #expect(run.cluster.violations == [])
+    }
+
     /// Returns a cluster whose service has just arrived on the preferred peer 1.
-    private func cluster(_ setup: Setup) -> SimulatedOperator {
+    private func cluster(_ setup: Setup, check: HealthCheckPlan = HealthCheckPlan())
+        -> SimulatedOperator
+    {
         var settings = Settings(peers: 3, seed: 1)
         settings.requireFault(.priority)
         settings.priorities = [2, 1, 1]
         settings.isPreempting = true
         settings.hasGuards = true
-        settings.command = setup.command
+        settings.command = setup.command(check: check)
         var run = SimulatedOperator(settings)
         run.startWithoutFaults()
         _ = run.awaitFailback(to: 0)
@@ -62,7 +76,7 @@ struct FailbackDelayTests {
 }
 
 extension FailbackDelayTests.Setup {
-    fileprivate var command: CommandSettings {
+    fileprivate func command(check: HealthCheckPlan) -> CommandSettings {
         let service: GuardPlan.ServiceKind =
             switch self {
             case .address, .addressCheckedOnLeader: .nothing
@@ -71,8 +85,7 @@ extension FailbackDelayTests.Setup {
             }
         var command = CommandSettings(
             name: "app", exitPolicy: self == .commandWithOnExitExit ? .exit : .resign,
-            plan: GuardPlan(
-                check: HealthCheckPlan(), service: service, holdsAddress: service == .nothing),
+            plan: GuardPlan(check: check, service: service, holdsAddress: service == .nothing),
             isStandby: self == .standby)
         if self == .address { command.checkScope = .all }
         return command

@@ -79,10 +79,22 @@ struct ServiceGivingWayTests {
         var rig = leader()
         interrupt(&rig)
         #expect(awaitRelease(&rig) != nil)
-        #expect(rig.server.remainingPreemptionDelay(at: rig.now) == .zero)
+        #expect(rig.remainingFailbackDelay == .zero)
         rig.heartbeat(from: 2, term: 6)
         rig.hear(.timeoutNow(TimeoutNow(term: Term(6), leader: NodeID(2), lease: .zero)), from: 2)
-        #expect(rig.server.remainingPreemptionDelay(at: rig.now) == .seconds(10))
+        #expect(rig.remainingFailbackDelay == .seconds(10))
+    }
+
+    @Test("a peer with poor links does not refuse a failing service because of its own failure")
+    func offersHelpDespiteFailure() {
+        var rig = leader()
+        interrupt(&rig)
+        #expect(awaitRelease(&rig) != nil)
+        rig.server.command?.history.recordFailedStart(in: Term(5), at: rig.now)
+        rig.heartbeat(from: 2, term: 6)
+        #expect(rig.remainingFailbackDelay == .seconds(10))
+        #expect(rig.server.node.hasPoorLinks)
+        #expect(!rig.server.node.host.fitness.mustNotPreempt)
     }
 
     @Test(

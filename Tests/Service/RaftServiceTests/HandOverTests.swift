@@ -164,7 +164,7 @@ struct HandOverTests {
         for _ in 1...3 {
             let end = CommandEnd(.status(1), because: .itself)
             rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
-            delays.append(rig.server.remainingPreemptionDelay(at: rig.now))
+            delays.append(rig.remainingFailbackDelay)
             rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
             guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
                 Issue.record("\(rig.sent)")

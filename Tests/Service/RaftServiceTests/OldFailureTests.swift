@@ -140,9 +140,11 @@ import Testing
         "resetting a peer's crash count does not reset its delay before preempting the leader"
     )
     mutating func preemptionDelayIsKept() {
-        follow(2, seconds: 61)
-        takeOver(from: 2)
-        rig.take(.guardReport(.cannotStart(term, errno: 2)))
-        #expect(rig.server.remainingPreemptionDelay(at: rig.now) == .seconds(40))
+        for seconds in [10, 20] {
+            follow(2, seconds: 61)
+            takeOver(from: 2)
+            rig.take(.guardReport(.cannotStart(term, errno: 2)))
+            #expect(rig.remainingFailbackDelay == .seconds(seconds))
+        }
     }
 }

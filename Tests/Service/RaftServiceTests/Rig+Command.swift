@@ -23,6 +23,12 @@ extension Rig {
         rig.take(.guardReport(.started(Term(5), process: 812)))
         return rig
     }
+
+    /// How much longer this peer's failures or bad links hold back a failback to it.
+    var remainingFailbackDelay: Duration {
+        guard let hold = server.command?.history.failback else { return .zero }
+        return max(now, hold.endAfterFailure, hold.endAfterBadLinks) - now
+    }
 }
 
 extension ServiceInput {

@@ -610,9 +610,9 @@ extension RunEnd {
             metrics: exits 1, interruptions 0, status 137
             warning: app ended because raftd's guard process was killed; restarting in 100 ms
             error: cannot start app: its guard cannot be started: no memory; retrying, at most every 10 s
-            --on-exit restart: backoff 0 ms, hands over, no failback for 19800 ms
-            --on-exit resign: backoff 0 ms, hands over, no failback for 19800 ms
-            --on-exit exit: hands over, no failback for 19800 ms, exits with 127
+            --on-exit restart: backoff 0 ms, hands over, no failback for 9800 ms
+            --on-exit resign: backoff 0 ms, hands over, no failback for 9800 ms
+            --on-exit exit: hands over, no failback for 9800 ms, exits with 127
             """),
     ]
 

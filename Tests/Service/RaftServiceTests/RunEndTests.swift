@@ -115,7 +115,7 @@ extension Rig {
 
     fileprivate mutating func describeReaction() -> String {
         let backoff = state()?.command?.timeUntilRestart
-        let delay = server.remainingPreemptionDelay(at: now)
+        let delay = remainingFailbackDelay
         let facts = [
             server.runNumber == nil ? nil : "has a run",
             backoff.map { "backoff \($0.milliseconds) ms" },

@@ -132,7 +132,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             peer.report(.run(.up(since: now), in: term, at: now))
         }
         attempts?.updateReportedState(work, peer.node, at: now)
-        attempts?.history.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
+        attempts?.history.failback.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }
@@ -171,7 +171,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let serviceHealth = serviceHealth
         var fitness = serviceHealth.fitness()
         if let attempts {
-            fitness.mustNotPreempt = now < attempts.history.unpreferredUntil
+            fitness.mustNotPreempt = attempts.history.failback.isInForce(on: peer.node, at: now)
             peer.report(.runs(serviceHealth))
         }
         peer.report(.fitness(fitness))

@@ -108,6 +108,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether a failed run makes this process exit, so that only the other peers remember it.
     package var exitsAfterFailedRun = false
 
+    /// How long the health check may take to decide that a new run does not work.
+    package var longestCheckedStart = Duration.zero
+
     /// Whether to record the Raft node before and after each of its steps, so that the simulator
     /// can check them.
     ///

@@ -2,7 +2,7 @@ internal import Raft
 
 /// Makes a leader wait longer after each failback to one peer that has ended with a failure.
 ///
-/// A preferred peer normally delays its own return, in its `RunHistory`. Under `--on-exit exit` it
+/// A preferred peer normally delays its own return, in its `FailbackHold`. Under `--on-exit exit` it
 /// forgets that delay with each failure, so the peer that hands over to it has to remember.
 /// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s. Instead, peer 1
 /// waits 40 s, 50 s, 70 s and so on, until the service has worked on peer 2 for a minute.
@@ -24,17 +24,23 @@ struct FailbackBackoff: Hashable, Sendable {
     }
 
     /// Records what another leader says about the recent runs on the preferred `peer`.
-    mutating func update(_ runs: RecentRuns, on peer: NodeID, at now: Instant) {
+    ///
+    /// Those runs do not show a check that fails in its start period. So the healthy minute lasts at
+    /// least until `longestStart`, when such a run would have been stopped.
+    mutating func update(
+        _ runs: RecentRuns, on peer: NodeID, longestStart: Duration, at now: Instant
+    ) {
         if runs == RecentRuns(lastWorkingPeer: peer) {
             let since = workingSince ?? now
             workingSince = since
-            if now - since >= RunHistory.healthyRunLength { self = FailbackBackoff() }
+            if now - since >= max(RunHistory.healthyRunLength, longestStart) {
+                self = FailbackBackoff()
+            }
             return
         }
         workingSince = nil
         guard awaitsOutcome, runs.failedPeers.contains(peer) else { return }
         awaitsOutcome = false
-        end = now + delay.length + RaftNode.preemptionDelay
-        delay.double()
+        end = now + delay.advance() + RaftNode.preemptionDelay
     }
 }

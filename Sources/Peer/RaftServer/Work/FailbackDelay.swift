@@ -3,12 +3,16 @@
 /// It doubles with each failure. Otherwise a broken machine with a high priority would take the
 /// service away from a healthy machine twice a minute.
 ///
-/// The preferred peer keeps this value in its `RunHistory`. If it would forget the value, its leader
-/// keeps one in a `FailbackBackoff`.
+/// The preferred peer keeps this value in its `FailbackHold`. If it would forget the value, its
+/// leader keeps one in a `FailbackBackoff`.
 struct FailbackDelay: Hashable, Sendable {
     private static let range = Duration.seconds(10)...Duration.seconds(1_000)
 
-    private(set) var length = range.lowerBound
+    private var length = range.lowerBound
 
-    mutating func double() { length = min(length * 2, Self.range.upperBound) }
+    /// Returns the delay for a failure, and doubles it for the next one.
+    mutating func advance() -> Duration {
+        defer { length = min(length * 2, Self.range.upperBound) }
+        return length
+    }
 }

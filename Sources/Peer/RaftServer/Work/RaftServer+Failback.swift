@@ -1,24 +1,27 @@
-package import Raft
+internal import Raft
 
 // A *failback* is the hand-over from a working leader to a peer with a higher priority. These are
 // all the waits before it.
 //
-// The preferred peer holds it back by setting `Fitness.mustNotPreempt`:
+// 1. The preferred peer sets `Fitness.mustNotPreempt`:
+//    - for a `FailbackDelay`, after repeated failures or bad links (`FailbackHold`);
+//    - for ten minutes after it has resigned for lack of the store's socket (`LeaderCommand`);
+//    - while systemd is silent (`LeaderCommand`), or the program is missing (`ServiceHealth`);
+//    - while its machine boots (`ServiceServer`);
+//    - while its disk is full (`RaftServer+Sending.swift`).
 //
-// - for its `FailbackDelay`, after a failure of the service or a lost lease (`RunHistory`);
-// - for ten minutes after it has resigned for lack of the store's socket (`LeaderCommand`);
-// - while systemd is silent (`LeaderCommand`), or the program is missing (`ServiceHealth`);
-// - while its machine boots (`ServiceServer`);
-// - while its disk is full (`RaftServer+Sending.swift`).
+// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a `FailbackDelay` of 10 s
+//    keeps the service away for 40 s. They begin again whenever the preferred peer is silent,
+//    drained, behind, warming up or failing its check, or has poor links.
 //
-// The leader's node then waits until that peer has been steady for 30 s (`Successors.mayPreempt`).
-// So a `FailbackDelay` of 10 s keeps the service away for 40 s.
+// 3. Meanwhile, the leader holds the failback back in this file:
+//    - during a pause, a rehearsal, or a change of the service that awaits a restart;
+//    - for its own `FailbackDelay` and those 30 s, under `--on-exit exit`;
+//    - for a limited time until its own run has worked or failed, if the service has failed on the
+//      preferred peer and has not worked anywhere since.
 //
-// Meanwhile, the leader holds it back in this file:
-//
-// - during a pause, a rehearsal, or a change of the service that awaits a restart;
-// - for its own `FailbackDelay` and those 30 s, under `--on-exit exit`;
-// - until its own run has worked or failed, if the last one failed on the preferred peer.
+// The last two waits also delay a failback to a second choice. That peer knows nothing of them, and
+// might pass the service on to the broken first choice at once.
 extension RaftServer {
     /// Returns whether this leader would hand over to any peer for its priority.
     func allowsFailback(at now: Instant) -> Bool {
@@ -37,8 +40,11 @@ extension RaftServer {
         now < failbackBackoffs[peer]?.end ?? .zero || shouldFinishTrial(before: peer, at: now)
     }
 
-    /// The time from which no `FailbackBackoff` of this peer holds back a failback.
-    package var failbackBackoffEnd: Instant { failbackBackoffs.values.map(\.end).max() ?? .zero }
+    /// Whether this peer is preferred to its leader, and willing to take over.
+    package var awaitsFailback: Bool {
+        guard settings.isPreempting, !node.isDrained, let leader = node.leader else { return false }
+        return node.membership.priority(of: node.id) > node.membership.priority(of: leader)
+    }
 
     mutating func recordFailback(to peer: NodeID) {
         guard settings.exitsAfterFailedRun else { return }
@@ -47,7 +53,8 @@ extension RaftServer {
 
     mutating func updateFailbackBackoffs(from runs: RecentRuns, at now: Instant) {
         for peer in failbackBackoffs.keys {
-            failbackBackoffs[peer]?.update(runs, on: peer, at: now)
+            failbackBackoffs[peer]?.update(
+                runs, on: peer, longestStart: settings.longestCheckedStart, at: now)
         }
     }
 
@@ -57,10 +64,11 @@ extension RaftServer {
     /// which has 40 s for that. If peer 3 took over after 30 s, no run would fail on peer 1. It
     /// would get the service back each time, and peer 2 would not get its turn.
     ///
-    /// The wait is limited, because a unit may stay in its start for ever.
+    /// The wait is limited to a minute more than the check needs, because a unit may stay in its
+    /// start for ever.
     private func shouldFinishTrial(before peer: NodeID, at now: Instant) -> Bool {
         guard work.state == .running, let electionTime = node.electionTime,
-            now - electionTime < RunHistory.healthyRunLength,
+            now - electionTime < RunHistory.healthyRunLength + settings.longestCheckedStart,
             let failedPeers = node.host.recentRuns?.failedPeers
         else { return false }
         // A proven run empties the list, and a failed one adds this leader at its end.

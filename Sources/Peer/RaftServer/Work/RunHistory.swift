@@ -7,11 +7,11 @@ package import RaftWire
 ///
 /// - The `health` shows a failure until a later run is proven, so other peers rank before this one.
 /// - The work is not started again before `backoffEnd`.
-/// - If the peer hands over, its priority does not win it the leadership back before
-///   `unpreferredUntil`.
+/// - If the peer hands over, its priority does not win it the leadership back for a while, which
+///   `failback` decides.
 /// - The *streak* of consecutive failures grows. Clients see a streak as a crash loop.
 ///
-/// The two delays double with each failure, and are reset by a run that lasts a minute, as is the
+/// The backoff doubles with each failure, and is reset by a run that lasts a minute, as is the
 /// streak. Clients stop seeing the streak earlier, once a run has lasted twice as long as the last
 /// failed run. That required length is called the *probation*.
 ///
@@ -41,23 +41,12 @@ package struct RunHistory: Hashable, Sendable {
     /// The earliest time at which the work may be started again after a failure.
     package private(set) var backoffEnd = Instant.zero
 
-    /// Until this time, a leader should not hand over to this peer merely because this peer has a
-    /// higher priority.
-    package private(set) var unpreferredUntil = Instant.zero
+    package var failback = FailbackHold()
 
     /// The backoff after the next failure.
     ///
     /// It doubles each time, until a run lasts long enough to count as healthy.
     private var nextBackoff = RunHistory.backoffRange.lowerBound
-
-    /// What the next hand-over after a failure adds to `unpreferredUntil`.
-    private var failbackDelay = FailbackDelay()
-
-    /// The latest term that was passed to `recordBadLinks(in:at:)`.
-    private var lastTermWithBadLinks = Term.zero
-
-    /// Whether this peer has had bad links since its last run of a minute.
-    private var hasHadBadLinks = false
 
     /// When the streak of failures was last extended.
     ///
@@ -90,7 +79,11 @@ package struct RunHistory: Hashable, Sendable {
     package init(hasCheck: Bool) { healthTracker = ServiceHealthTracker(hasCheck: hasCheck) }
 
     /// The evidence from the runs, to which the caller adds what it knows about the machine.
-    package var health: ServiceHealth { healthTracker.health }
+    package var health: ServiceHealth {
+        var health = healthTracker.health
+        health.hasFailedAsLeader = failback.hasFailedAsLeader
+        return health
+    }
 
     /// Returns how long the run that began at `start` has been up since its units last crashed.
     private func uptime(since start: Instant, at now: Instant) -> Duration {
@@ -182,6 +175,7 @@ extension RunHistory {
             if isStandby { standbyExits += 1 }
         }
         guard !isStandby else { return }
+        failback.restartHealthyMinute()
         if outcome.counts(as: .failedRun) {
             let isStart = outcome == .failedStart || outcome == .lostSystemd
             let failure = Fitness.ServiceFailure(isStart ? .start : .run, in: term)
@@ -202,6 +196,7 @@ extension RunHistory {
     package mutating func recordRunning(since start: Instant, isHealthy: Bool, at now: Instant) {
         let isOnProbation = consecutiveFailures(runningSince: start, at: now) != nil
         healthTracker.handle(.running(isHealthy: isHealthy && !isOnProbation), at: now)
+        if isHealthy { failback.recordHealthyRun(at: now) }
     }
 
     /// Records that a unit of the current run is not active.
@@ -213,6 +208,7 @@ extension RunHistory {
 
     package mutating func recordFailedMachineCheck(at now: Instant) {
         healthTracker.handle(.machineCheckFailed, at: now)
+        failback.restartHealthyMinute()
     }
 
     package mutating func forgetFailedStart(at now: Instant) {
@@ -239,7 +235,7 @@ extension RunHistory {
     private mutating func resetIfHealthy(afterRunOf length: Duration) {
         if length >= Self.healthyRunLength {
             streakLength = 0
-            resetBackoff()
+            nextBackoff = Self.backoffRange.lowerBound
         }
     }
 
@@ -291,44 +287,20 @@ extension RunHistory {
     }
 }
 
-// The delays before the next start, and before this peer takes the leadership back.
+// The delay before the next start.
 extension RunHistory {
-    /// Starts the backoff that follows a failure, and doubles the delays for the next failure.
+    /// Starts the backoff that follows a failure, and doubles it for the next failure.
     private mutating func beginBackoff(handsOver: Bool, in term: Term, at now: Instant) {
         backoffEnd = now + nextBackoff
         // A waiting standby has term zero, and no leadership to hand over.
-        if handsOver, term != .zero { avoidPreempting(until: now + failbackDelay.length) }
+        if handsOver, term != .zero { failback.recordFailure(at: now) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
-        failbackDelay.double()
         renewStreak(at: now)
-    }
-
-    /// Delays this peer's return to the leadership if its links keep costing it the lease.
-    ///
-    /// Call this in every step with `RaftServer.lastTermWithBadLinks`. The first such term counts as
-    /// an accident. Each further one doubles the delay, but is no failure and delays no restart.
-    package mutating func recordBadLinks(in term: Term, at now: Instant) {
-        guard term > lastTermWithBadLinks else { return }
-        lastTermWithBadLinks = term
-        if hasHadBadLinks {
-            avoidPreempting(until: now + failbackDelay.length)
-            failbackDelay.double()
-        }
-        hasHadBadLinks = true
-    }
-
-    package mutating func avoidPreempting(until end: Instant) {
-        unpreferredUntil = max(unpreferredUntil, end)
     }
 
     package mutating func cancelBackoff() {
         backoffEnd = .zero
-        resetBackoff()
-    }
-
-    private mutating func resetBackoff() {
         nextBackoff = Self.backoffRange.lowerBound
-        failbackDelay = FailbackDelay()
-        hasHadBadLinks = false
+        failback.forgetTrouble()
     }
 }

@@ -53,6 +53,11 @@ package struct ServiceHealth: Hashable, Sendable {
     /// on the machine that it came from.
     package var hasFailedTrial = false
 
+    /// Whether this peer has given up the address because its check failed (`--check-on all`).
+    ///
+    /// A peer reports this only while it waits for a failback, which would try that server again.
+    package var hasFailedAsLeader = false
+
     /// How many runs have failed on this peer since it started.
     ///
     /// A client compares two readings, because a poll can miss the moment of a failure.
@@ -115,6 +120,7 @@ extension ServiceHealth: WireObject {
         failure = fitness.failure
         isProven = try fields.flagIfPresent("proven")
         hasFailedTrial = try fields.flagIfPresent("failedTrial")
+        hasFailedAsLeader = try fields.flagIfPresent("failedAsLeader")
         failedRuns = try fields.numberIfPresent("failedRuns") ?? 0
         // A later release may send a blocker that this one does not know.
         blocker = try fields.textIfPresent("blocker").map { Blocker(rawValue: $0) ?? .start }
@@ -127,6 +133,7 @@ extension ServiceHealth: WireObject {
         try Fitness(readiness, failure: failure).write(to: &fields)
         fields.writeIfSet(isProven, "proven")
         fields.writeIfSet(hasFailedTrial, "failedTrial")
+        fields.writeIfSet(hasFailedAsLeader, "failedAsLeader")
         if failedRuns > 0 { try fields.write(failedRuns, "failedRuns") }
         fields.writeIfPresent(blocker?.rawValue, "blocker")
         fields.writeIfSet(hasLeftovers, "leftovers")

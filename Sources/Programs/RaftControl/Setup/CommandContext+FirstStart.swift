@@ -36,10 +36,8 @@ extension CommandContext {
     ) throws {
         let options = service.options
         let startSeconds = WallClock.millisecondsSince1970 / 1_000
-        let check = options.checkPlan
-        var context = withDefaultTimeout(
-            .seconds(60) + check.startupGrace + (check.interval + check.timeout) * check.failures
-        ).withFreshDeadline
+        var context = withDefaultTimeout(.seconds(60) + options.checkPlan.longestStart)
+            .withFreshDeadline
         context.configurationPath = installation.paths.clusterFile
         let client = try context.makeClient()
         let subject = service.kind == .address ? "this machine" : "the service"

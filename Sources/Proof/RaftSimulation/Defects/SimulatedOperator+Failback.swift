@@ -1,9 +1,66 @@
 internal import Raft
+internal import RaftGuard
+internal import RaftService
 
 // The test of the failback to a preferred machine on which the service keeps failing.
 extension SimulatedOperator {
-    /// The longest delay of a failback, in microseconds: "at most about 17 minutes" in the manual.
+    /// The 17 minutes that the manual gives as the longest delay of a failback, in microseconds.
     static let longestFailback: Int64 = 1_035_000_000
+
+    /// A minute, and the time that a service needs to start and to be proven.
+    ///
+    /// Under `--on-exit exit`, the minute lasts at least as long as the start period.
+    private var healthyMinute: Duration {
+        let grace = settings.command?.exitPolicy == .exit ? startPeriod : .zero
+        return max(.seconds(70), grace + .seconds(15))
+    }
+
+    private var startPeriod: Duration {
+        settings.checksMachines ? .zero : cluster.guardPlan.check?.startupGrace ?? .zero
+    }
+
+    /// Checks the rule of the manual, whatever has happened on the preferred machine before.
+    ///
+    /// After a healthy minute, the service returns from its first failure in 30 s, and from the next
+    /// two in 40 s and 50 s. A failback waits for a slow start on another machine.
+    mutating func verifyFailbackDelays() {
+        guard hasNoViolations, let preferred = machineThatFailsBack, repairAllMachines() != nil,
+            awaitFailback(to: preferred)
+        else { return }
+        cluster.run(for: healthyMinute)
+        for seconds in [30, 40, 50] {
+            verifyFailback(to: preferred, takes: .seconds(seconds))
+            cluster.run(for: .seconds(generator.pick([0, 10, 45])))
+        }
+        cluster.run(for: healthyMinute)
+        let warmUp = startPeriod * 9 / 10
+        for index in peers.indices where index != preferred && warmUp > .zero {
+            cluster.setDefect(.warmsUp(warmUp), at: index)
+        }
+        verifyFailback(to: preferred, takes: max(.seconds(30), warmUp))
+    }
+
+    /// The only machine with the highest priority, if a failure moves the service away and back.
+    private var machineThatFailsBack: Int? {
+        guard settings.preempts, settings.command?.exitPolicy != .restart else { return nil }
+        let priorities = peers.indices.map(settings.priority)
+        let highest = peers.indices.filter { priorities[$0] == priorities.max() }
+        return highest.count == 1 && priorities.count { $0 > 0 } > 1 ? highest.first : nil
+    }
+
+    private mutating func verifyFailback(to preferred: Int, takes expected: Duration) {
+        let crash = ServiceDefect.exits(status: 1, after: .milliseconds(10), passesCheck: false)
+        let failsCheck =
+            settings.checksMachines || cluster.guardPlan.check != nil && generator.oneIn(2)
+        guard hasNoViolations,
+            let delay = measureFailback(to: preferred, after: failsCheck ? .failsCheck : crash)
+        else { return }
+        // A hand-over takes a moment, and a restarted daemon or standby a few seconds.
+        guard delay < expected - .seconds(2) || delay > expected + .seconds(7) else { return }
+        cluster.reportViolation(
+            "the service returns after \(delay.milliseconds) ms instead of \(expected.milliseconds) ms",
+            by: preferred)
+    }
 
     /// Breaks the service on the preferred machine until it has moved, and returns how long it
     /// stays away.

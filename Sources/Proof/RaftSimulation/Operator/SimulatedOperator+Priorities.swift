@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftService
-internal import RaftServer
 
 // Checks of priorities in a healthy cluster.
 extension SimulatedOperator {
@@ -20,7 +19,7 @@ extension SimulatedOperator {
         else { return }
         let term = cluster.highestTerm
         var moves = 0
-        var end = now + yieldTimeout
+        var end = now + timeToWatch(leader)
         while hasNoViolations, now < end {
             cluster.runNextAction()
             guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
@@ -31,7 +30,7 @@ extension SimulatedOperator {
             }
             leader = next
             moves = moves + 1
-            end = now + yieldTimeout
+            end = now + timeToWatch(leader)
         }
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
@@ -45,15 +44,13 @@ extension SimulatedOperator {
         }
     }
 
-    /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
+    /// Returns how long a leader may take to yield, or else must stay, in microseconds.
     ///
-    /// A peer whose service has recently failed must wait before it can preempt the leader. The
-    /// longest such wait is added to `baseYieldTimeout`.
-    private var yieldTimeout: Int64 {
-        let delays = peers.indices.map {
-            peers[$0].server.remainingPreemptionDelay(at: cluster.localTime(of: $0)).microseconds
-        }
-        return Self.baseYieldTimeout + (delays.max() ?? 0)
+    /// The random faults may have made the service fail any number of times, so the manual's longest
+    /// delay applies. `verifyFailbackDelays()` checks the exact ones.
+    private func timeToWatch(_ leader: Int) -> Int64 {
+        let mayHaveFailed = settings.command != nil && mustYieldToHigherPriority(leader)
+        return mayHaveFailed ? Self.longestFailback : Self.baseYieldTimeout
     }
 
     /// Returns whether a peer of higher priority is due to take over from this leader.

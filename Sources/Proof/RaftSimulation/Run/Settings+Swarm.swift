@@ -117,7 +117,10 @@ extension Settings {
     private mutating func randomizeSupervision(
         of service: GuardPlan.ServiceKind, _ generator: inout SeededGenerator
     ) {
-        let check = HealthCheckPlan(startupGrace: .seconds(generator.pick([0, 3, 10, 10, 40])))
+        // A failback could cut short a start period of more than a minute.
+        let longGrace = isPreempting && seed.isMultiple(of: 2) ? 90 : 40
+        let grace = generator.pick([0, 3, 10, 10, longGrace])
+        let check = HealthCheckPlan(startupGrace: .seconds(grace))
         let plan = GuardPlan(
             check: service != .nothing && generator.oneIn(2) ? nil : check, service: service,
             holdsAddress: service != .command)

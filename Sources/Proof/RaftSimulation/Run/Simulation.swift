@@ -141,6 +141,7 @@ package struct Simulation: Hashable, Sendable {
         run.cluster.record(.custom(.trial, settings.serviceDescription))
         if checksVerdict { run.monitorVerdict(of: run.clientFile) }
         for _ in 0..<2 { run.verifyServiceDespiteDefects() }
+        run.verifyFailbackDelays()
         if checksVerdict {
             run.verifyVerdictRecovers()
             run.verifyMigration(run.generator.pick(SimulatedOperator.Migration.allCases))

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
@@ -20,7 +20,9 @@ extension LeaderCommand {
         var fitness = health(on: peer, at: now).fitness(lastPassingTerm: check.lastPassingTerm)
         // A missing program is still worth a try, but here even a peer with a failure is better.
         if isStartBlockedBySystemd, networkProblem == nil { fitness = .unableToRunService(.stuck) }
-        if now < history.unpreferredUntil || isSystemdSilent { fitness.mustNotPreempt = true }
+        let isHeldBack =
+            history.failback.isInForce(on: peer.node, at: now) || now < nextSocketResignation
+        if isHeldBack || isSystemdSilent { fitness.mustNotPreempt = true }
         return fitness
     }
 
@@ -123,14 +125,5 @@ extension LeaderCommand {
         let wasFailing = check.runCondition.isFailing
         check.recordRunResult(result, at: now)
         if check.runCondition.isFailing != wasFailing { enterRunStage(.running, at: now) }
-    }
-}
-
-extension ServiceServer {
-    /// Returns how much longer this peer holds back a failback, to itself or to another peer.
-    ///
-    /// The result is zero unless the service has recently failed, or keeps losing its lease.
-    package func remainingPreemptionDelay(at now: Instant) -> Duration {
-        max(now, command?.history.unpreferredUntil ?? .zero, peer.failbackBackoffEnd) - now
     }
 }

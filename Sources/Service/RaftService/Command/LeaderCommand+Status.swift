@@ -83,6 +83,8 @@ extension LeaderCommand {
     ) -> ServiceHealth {
         var health = peer.addingRecentRuns(to: health(on: peer, at: now))
         if isStuck { health.blocker = .stuck }
+        // Only a run here clears the flag, so without a failback the warning would stay for ever.
+        if !peer.awaitsFailback { health.hasFailedAsLeader = false }
         // A failure also shows while it decides nothing: during a pause, or without a guard.
         if run == nil, check.condition.isFailing, health.blocker == nil { health.blocker = .check }
         return health

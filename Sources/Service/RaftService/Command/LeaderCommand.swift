@@ -103,7 +103,9 @@ struct LeaderCommand: Hashable, Sendable {
     /// grace period early.
     var isFullGracePeriodOrdered = false
     /// The earliest time at which a missing store socket may make this peer resign again.
-    private var nextSocketResignation = Instant.zero
+    ///
+    /// Until then, the peer does not take the service back either.
+    private(set) var nextSocketResignation = Instant.zero
 
     /// The smallest extension of the lease that is sent to the guard process.
     ///
@@ -357,7 +359,6 @@ extension LeaderCommand {
         nextSocketResignation = step.now + Self.socketResignationInterval
         stopService(&step)
         history.disqualify(in: run.term, at: step.now)
-        history.avoidPreempting(until: nextSocketResignation)
         return .resign
     }
 

@@ -63,6 +63,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         settings.hasCommand = command != nil
         settings.isAddressOnly = command?.plan.service == .nothing
         settings.exitsAfterFailedRun = command?.exitsAfterFailedRun ?? false
+        settings.longestCheckedStart = command?.plan.check?.longestStart ?? .zero
         settings.usesFencingTokens = command != nil || hasHook
         peer = RaftServer(
             settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
@@ -125,7 +126,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
-        command?.history.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
+        command?.history.failback.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
@@ -212,6 +213,10 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     /// It also reports any change of leader to systemd and to the `--on-change` hook.
     private mutating func syncPeerAndService(_ step: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
+            // Count the failure now, because the check may pass again once the address is gone.
+            if peer.causeOfStop == .check {
+                command?.history.failback.recordHandOverAfterFailedCheck(at: step.now)
+            }
             command?.stopService(&step)
         }
         command?.setPaused(peer.isPaused, &step)

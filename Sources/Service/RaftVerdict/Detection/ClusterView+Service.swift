@@ -25,6 +25,9 @@ extension ClusterView {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
             },
             makeFindings(.checkFails) { $0.id != leader && $0.failsHealthCheck },
+            makeFindings(.failedAsLeader) {
+                $0.command?.health.hasFailedAsLeader == true && !$0.failsHealthCheck
+            },
             makeFindings(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsHealthCheck else { return nil }
                 guard peer.priority != 0 else { return nil }

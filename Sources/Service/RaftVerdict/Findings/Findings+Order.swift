@@ -19,8 +19,8 @@ extension Finding.Code: CaseIterable {
         .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .removed, .membersChanging,
         .needsRestart, .otherLayout, .serviceDiffers, .noVote, .catchingUp, .networkUnfit,
         .systemdSilent, .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart,
-        .failedBefore, .mayNotStart, .hookFailed, .unchecked, .interrupted, .successorsDrained,
-        .drained, .noSpare, .storeFilling, .sharedHost,
+        .failedBefore, .failedAsLeader, .mayNotStart, .hookFailed, .unchecked, .interrupted,
+        .successorsDrained, .drained, .noSpare, .storeFilling, .sharedHost,
         // Advice
         .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape,
         .unsignedWithoutKeys, .evenNumber, .singlePeer,

@@ -51,6 +51,15 @@ extension Finding.Code {
         "checkFails", .warning, label: .failure("failing")
     ) { $0.failingServerSentence }
 
+    /// A preferred machine's server failed its check while it had the address, and will get it back.
+    package static let failedAsLeader = Finding.Code(
+        "failedAsLeader", .warning
+    ) {
+        Sentence(
+            "the health check failed on \($0.names) while the address was there, and each further failure delays its return",
+            remedy: "\($0.seeLog), fix the error, and then skip the wait with \($0.transfer)")
+    }
+
     /// The service fails on the leader, and a follower that might work has poor links.
     package static let passedOverForLinks = Finding.Code(
         "passedOverForLinks", .warning
