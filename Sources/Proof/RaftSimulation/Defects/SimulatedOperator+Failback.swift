@@ -55,8 +55,11 @@ extension SimulatedOperator {
         guard hasNoViolations,
             let delay = measureFailback(to: preferred, after: failsCheck ? .failsCheck : crash)
         else { return }
+        // With priorities 1, 2 and 3, the service may return in two failbacks, each with its wait.
+        let failbacks = Set(peers.indices.map(settings.priority)).count { $0 > 0 } - 1
         // A hand-over takes a moment, and a restarted daemon or standby a few seconds.
-        guard delay < expected - .seconds(2) || delay > expected + .seconds(7) else { return }
+        let allowed = (expected - .seconds(2))...((expected + .seconds(7)) * failbacks)
+        guard !allowed.contains(delay) else { return }
         cluster.reportViolation(
             "the service returns after \(delay.milliseconds) ms instead of \(expected.milliseconds) ms",
             by: preferred)
