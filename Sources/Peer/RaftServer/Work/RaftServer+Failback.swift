@@ -11,7 +11,7 @@ internal import Raft
 //    - while its disk is full (`RaftServer+Sending.swift`).
 //
 // 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a `FailbackDelay` of 10 s
-//    keeps the service away for 40 s. They begin again whenever the preferred peer is silent,
+//    keeps the service away for 40 s. The 30 s begin again whenever the preferred peer is silent,
 //    drained, behind, warming up or failing its check, or has poor links.
 //
 // 3. Meanwhile, the leader holds the failback back in this file:

@@ -56,7 +56,7 @@ extension Finding.Code {
         "failedAsLeader", .warning
     ) {
         Sentence(
-            "the health check failed on \($0.names) while the address was there, and each further failure delays its return",
+            "the health check failed on \($0.names) while the address was there, so the failback waits longer after each failure",
             remedy: "\($0.seeLog), fix the error, and then skip the wait with \($0.transfer)")
     }
 
