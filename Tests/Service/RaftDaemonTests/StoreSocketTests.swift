@@ -278,6 +278,11 @@ struct StoreSocketTests {
             _ = try socket.receiveRequests(from: { _ in true }, at: .now)
         }
         #expect(socket.deadline == nil)
-        #expect(try Poll.wait(for: [socket.descriptor], until: Instant.now) == [[]])
+        // A child that another test is starting has a copy of the closed connection until its
+        // `exec`, and epoll reports the connection for that long.
+        while try Poll.wait(for: [socket.descriptor], until: .zero) != [[]] {
+            try #require(Instant.now < end, "the event loop would spin")
+            Poll.sleep(for: .milliseconds(10))
+        }
     }
 }
