@@ -97,6 +97,12 @@ struct DefectTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("under --on-exit exit, a failback's delay begins after the unit's restarts")
+    func slowRestartsOnPreferredMachine() {
+        let simulation = Simulation(defectsAmong: 2, seed: 41_328_008, hasResources: true)
+        #expect(simulation.run().violations == [])
+    }
+
     @Test(
         "failback to a broken machine does not keep the service from a working one",
         arguments: [(6, 28_200_037, false), (7, 28_030_169, true)] as [(Int, UInt64, Bool)])

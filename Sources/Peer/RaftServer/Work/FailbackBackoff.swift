@@ -28,7 +28,8 @@ struct FailbackBackoff: Hashable, Sendable {
     /// Those runs do not show a check that fails in its start period. So the healthy minute lasts at
     /// least until `longestStart`, when such a run would have been stopped.
     mutating func update(
-        _ runs: RecentRuns, on peer: NodeID, longestStart: Duration, at now: Instant
+        _ runs: RecentRuns, on peer: NodeID, isLeading: Bool, longestStart: Duration,
+        at now: Instant
     ) {
         if runs == RecentRuns(lastWorkingPeer: peer) {
             let since = workingSince ?? now
@@ -39,7 +40,8 @@ struct FailbackBackoff: Hashable, Sendable {
             return
         }
         workingSince = nil
-        guard awaitsOutcome, runs.failedPeers.contains(peer) else { return }
+        // The delay must not run out while systemd is still restarting a unit there.
+        guard awaitsOutcome, !isLeading, runs.failedPeers.contains(peer) else { return }
         awaitsOutcome = false
         end = now + delay.advance() + RaftNode.preemptionDelay
     }

@@ -51,10 +51,15 @@ extension RaftServer {
         failbackBackoffs[peer, default: FailbackBackoff()].recordFailback()
     }
 
-    mutating func updateFailbackBackoffs(from runs: RecentRuns, at now: Instant) {
+    mutating func updateFailbackBackoffs(
+        from runs: RecentRuns, in message: Message, at now: Instant
+    ) {
+        let leader: NodeID? =
+            if case .appendEntries(let request) = message { request.leader } else { nil }
         for peer in failbackBackoffs.keys {
             failbackBackoffs[peer]?.update(
-                runs, on: peer, longestStart: settings.longestCheckedStart, at: now)
+                runs, on: peer, isLeading: peer == leader,
+                longestStart: settings.longestCheckedStart, at: now)
         }
     }
 
