@@ -25,8 +25,11 @@ struct FailbackBackoff: Hashable, Sendable {
 
     /// Records what another leader says about the recent runs on the preferred `peer`.
     ///
-    /// Those runs do not show a check that fails in its start period. So the healthy minute lasts at
-    /// least until `longestStart`, when such a run would have been stopped.
+    /// Suppose that the start period is 90 s, and that the service passes its first checks and then
+    /// hangs. It counts as working until it is stopped after 93 s, which must not reset the delay.
+    /// So the healthy minute lasts at least for `longestStart`.
+    ///
+    /// `isLeading` says that the runs come from a heartbeat of `peer` itself.
     mutating func update(
         _ runs: RecentRuns, on peer: NodeID, isLeading: Bool, longestStart: Duration,
         at now: Instant

@@ -41,6 +41,7 @@ package struct RunHistory: Hashable, Sendable {
     /// The earliest time at which the work may be started again after a failure.
     package private(set) var backoffEnd = Instant.zero
 
+    /// What keeps this peer from taking the leadership back after a failure or bad links.
     package var failback = FailbackHold()
 
     /// The backoff after the next failure.
@@ -287,7 +288,7 @@ extension RunHistory {
     }
 }
 
-// The delay before the next start.
+// The delays before the next start, and before this peer takes the leadership back.
 extension RunHistory {
     /// Starts the backoff that follows a failure, and doubles it for the next failure.
     private mutating func beginBackoff(handsOver: Bool, in term: Term, at now: Instant) {

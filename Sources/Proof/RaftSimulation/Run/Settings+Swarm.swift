@@ -117,7 +117,7 @@ extension Settings {
     private mutating func randomizeSupervision(
         of service: GuardPlan.ServiceKind, _ generator: inout SeededGenerator
     ) {
-        // A failback could cut short a start period of more than a minute.
+        // Only a start period of more than a minute shows whether a failback waits for it.
         let longGrace = isPreempting && seed.isMultiple(of: 2) ? 90 : 40
         let grace = generator.pick([0, 3, 10, 10, longGrace])
         let check = HealthCheckPlan(startupGrace: .seconds(grace))
