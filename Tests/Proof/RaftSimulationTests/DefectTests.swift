@@ -103,6 +103,13 @@ struct DefectTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("under --on-exit exit, the service returns after one of two peers has exited")
+    func exitCostsMajority() {
+        var simulation = Simulation(defectsAmong: 2, seed: 31_310_056, hasResources: false)
+        simulation.checksVerdict = true
+        #expect(simulation.run().violations == [])
+    }
+
     @Test(
         "failback to a broken machine does not keep the service from a working one",
         arguments: [(6, 28_200_037, false), (7, 28_030_169, true)] as [(Int, UInt64, Bool)])

@@ -83,15 +83,30 @@ extension SimulatedOperator {
 
     /// Checks that the service moves to a machine on which it works, and then stays there for 45 s.
     ///
-    /// There is one exception to staying: with the `preempt` setting, a peer of higher priority may
-    /// take over and try again. The service must then return.
+    /// There are two exceptions to staying. With the `preempt` setting, a peer of higher priority
+    /// may take over and try again. And one of two peers loses its lease if the other exits. In
+    /// either case, the service must then return.
     mutating func verifyServiceSettlesOnWorkingMachine() {
         guard let host = awaitWorkingMachine() else { return }
         guard cluster.run(within: 45_000_000, until: { !$0.hostsService(host) }) else { return }
-        guard mustYieldToHigherPriority(host), !settings.checksMachines else {
+        let mayYield = mustYieldToHigherPriority(host) && !settings.checksMachines
+        guard mayYield || hasOnlyFollowerJustExited(of: host) else {
             return cluster.reportViolation("the service leaves a machine where it works", by: host)
         }
         _ = awaitWorkingMachine()
+    }
+
+    /// Returns whether `--on-exit exit` has just cost the leader of two peers its majority.
+    ///
+    /// Suppose that the service fails on peer 2, which hands over to peer 1 and exits. Peer 1 starts
+    /// the service, but cannot renew its lease until peer 2 has been restarted and answers again.
+    private func hasOnlyFollowerJustExited(of host: Int) -> Bool {
+        guard peers.count == 2, settings.command?.exitPolicy == .exit else { return false }
+        let follower = 1 - host
+        guard !settings.serviceWorks(despite: peers[follower].defect) else { return false }
+        let uptime = now - cluster.checker.machines[follower].startTime
+        return !peers[follower].isRunning
+            || uptime < settings.timing.electionTimeout.lowerBound.microseconds
     }
 
     /// Waits for the service to reach a machine on which it works, and returns that machine.
