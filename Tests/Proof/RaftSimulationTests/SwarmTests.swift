@@ -74,6 +74,13 @@ struct SwarmTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("the verdict stops counting on a distant follower after a drain has moved the leadership")
+    func distantFollowerAfterDrain() {
+        var simulation = Simulation(peers: 4, seed: 31_281_050)
+        simulation.checksVerdict = true
+        #expect(simulation.run().violations == [])
+    }
+
     @Test("some seeds have the narrowest range of timeouts, also with distant peers")
     func narrowTimeouts() {
         let narrow = (UInt64(0)..<200).map { Settings.swarmTest(peers: 5, seed: $0) }.filter {

@@ -41,8 +41,9 @@ extension SimulatedOperator {
         guard hasNoViolations else { return }
         awaitHealthyVerdict()
         verifyClaimedRedundancy()
+        var distantLatency: Int64?
         for _ in 0..<2 where hasNoViolations {
-            injectPermanentFault()
+            injectPermanentFault(distantLatency: &distantLatency)
             verifyClaimedRedundancy()
         }
     }
@@ -80,7 +81,12 @@ extension SimulatedOperator {
         cluster.run(for: .microseconds(recoveryTimeLimit))
     }
 
-    private mutating func injectPermanentFault() {
+    /// Injects a random fault, and gives the cluster time to notice it.
+    ///
+    /// `distantLatency` is the latency of a peer that is too far away, in microseconds, or `nil` as
+    /// long as no fault has moved a peer.
+    private mutating func injectPermanentFault(distantLatency: inout Int64?) {
+        let oldLeader = cluster.leader
         let victim = randomVictim()
         let fault = generator.pick(PermanentFault.allCases)
         let other = (victim + 1 + generator.number(below: max(1, peers.count - 1))) % peers.count
@@ -100,8 +106,8 @@ extension SimulatedOperator {
                 cluster.network[other, victim].latency = latency...latency
                 cluster.network[victim, other].latency = latency...latency
             }
-            // A leader dismisses fewer than `lateRounds` rounds of late replies as an accident.
-            cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRoundsBeforeWarning)
+            distantLatency = max(latency, distantLatency ?? 0)
+            awaitWarningAboutDistantPeer(latency: latency)
         case .dead: cluster.powerOff(victim)
         case .warming:
             cluster.peers[victim].keepsStandbyWarming = true
@@ -109,6 +115,16 @@ extension SimulatedOperator {
             cluster.restartPeer(victim, after: .host)
         }
         cluster.run(for: .microseconds(max(2_000_000, 3 * settings.longestTimeout)))
+        // Each leader counts the late replies for itself. If a drain moves the leadership from peer
+        // 1 to peer 3, then peer 3 has yet to find out that peer 2 is too far away.
+        if let distantLatency, fault != .far, cluster.leader != oldLeader {
+            awaitWarningAboutDistantPeer(latency: distantLatency)
+        }
+    }
+
+    /// Waits for as many rounds of late replies as a leader may dismiss as an accident.
+    private mutating func awaitWarningAboutDistantPeer(latency: Int64) {
+        cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRoundsBeforeWarning)
     }
 
     /// Waits for `raftctl check` to report the healed cluster as healthy, and reports a violation
