@@ -81,6 +81,13 @@ struct SwarmTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("a healthy cluster passes the check even if a peer's state needs a long reply")
+    func longState() {
+        var simulation = Simulation(peers: 7, seed: 31_281_102)
+        simulation.checksVerdict = true
+        #expect(simulation.run().violations == [])
+    }
+
     @Test("some seeds have the narrowest range of timeouts, also with distant peers")
     func narrowTimeouts() {
         let narrow = (UInt64(0)..<200).map { Settings.swarmTest(peers: 5, seed: $0) }.filter {

@@ -12,13 +12,16 @@ extension SimulatedCluster {
     ///
     /// If the cluster uses authentication and `client` is the local address, the query is signed.
     /// If the peer replies with an authentication challenge, the query is sent once more.
+    /// `bytes` limits the length of the reply, and is by default the usual length of the query.
     mutating func sendQuery(
-        _ query: Query, to index: Int, from client: SocketAddress = SimulatedAddresses.local
+        _ query: Query, to index: Int, from client: SocketAddress = SimulatedAddresses.local,
+        paddedTo bytes: Int? = nil
     ) {
         // Each query needs a new sequence number, because a peer treats a recovery request that
         // repeats the previous number as a retransmission.
         lastQueryNumber += 1
-        let plain = SimulationCodec.encodeDatagram(.query(query, sequence: lastQueryNumber))
+        let plain = SimulationCodec.encodeDatagram(
+            .query(query, sequence: lastQueryNumber), maximumBytes: bytes ?? .max)
         switch query {
         case .recover, .vouchForFile: checker.isAskedToRecover = true
         default: break

@@ -253,14 +253,20 @@ extension SimulatedOperator {
     /// the replies.
     private mutating func queryPeerConnectivity() -> [StateReport] {
         peers.indices.filter { peers[$0].isRunning }.compactMap { index in
-            cluster.lastReply = []
-            cluster.sendQuery(.paths, to: index)
-            guard case (.state(let report), _)? = SimulationCodec.reply(in: cluster.lastReply)
-            else {
-                return nil
-            }
-            return report
+            let report = queryConnectivity(of: index, paddedTo: Query.paths.datagramBytes)
+            guard report?.isShortened == true else { return report }
+            // A reply is never longer than its query, so `raftctl` asks again with a longer one.
+            return queryConnectivity(of: index, paddedTo: Limits.datagramBytes)
         }
+    }
+
+    private mutating func queryConnectivity(of index: Int, paddedTo bytes: Int) -> StateReport? {
+        cluster.lastReply = []
+        cluster.sendQuery(.paths, to: index, paddedTo: bytes)
+        guard case (.state(let report), _)? = SimulationCodec.reply(in: cluster.lastReply) else {
+            return nil
+        }
+        return report
     }
 
     /// The cluster file as `raftctl` would have parsed it.
