@@ -44,6 +44,11 @@ struct HiccupTests {
         #expect(run.cluster.statistics[.won] == 2)
     }
 
+    @Test("a leader that was frozen during a hand-over soon gives up a service that it restarts")
+    func restartsAfterWaking() {
+        #expect(Simulation(hiccupsAmong: 7, seed: 51_408_006).run().violations == [])
+    }
+
     @Test(
         "the simulator reports a violation if the service restarts during a brief network disturbance",
         arguments: UInt64(0)..<3)

@@ -26,6 +26,16 @@ struct CommandChecker: Sendable {
     /// dead or suspended. Nothing could then stop the unit or remove the address in time.
     private var exemptPeers: Set<Int> = []
 
+    /// The leader, with its term, whose clock has stood still during a hand-over.
+    ///
+    /// Suppose that peer 1 is stopping its service to hand over term 1 when its virtual machine is
+    /// paused, and that peer 4 starts the service in term 2. If peer 1 wakes and reaches nobody, its
+    /// hand-over fails, and it starts the service again under a lease that its clock shows as valid.
+    ///
+    /// Only that peer's starts in that term may overlap with another peer's service. The
+    /// `SimulatedOperator` checks separately how long the overlap lasts.
+    var frozenDuringHandOver: LeaderIndexAndTerm?
+
     /// The lease expiry that each peer has most recently promised to its guard process.
     private(set) var promisedLeaseEnds: [Int: Instant] = [:]
 
@@ -87,7 +97,8 @@ struct CommandChecker: Sendable {
         case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
             promisedLeaseEnds[index] = until
-            if until > now { exemptPeers.remove(index) }
+            let leadership = LeaderIndexAndTerm(peer: index, term: node.durable.term)
+            if until > now, leadership != frozenDuringHandOver { exemptPeers.remove(index) }
             let violations = checkRestartDelay(of: index, at: now)
             guard violations.isEmpty else { return violations }
         case .extend(let leaseUntil):
@@ -160,6 +171,10 @@ struct CommandChecker: Sendable {
             notCleanedUp.insert(index)
         }
         lateCleanups.remove(index)
+        let end = promisedLeaseEnds[index] ?? .zero
+        if now < end, frozenDuringHandOver == LeaderIndexAndTerm(peer: index, term: term) {
+            return violations
+        }
         let clusterChain = clusterChains[index] ?? 0
         if let token = tokens[clusterChain] {
             let isOlder = term < token.term
@@ -171,7 +186,6 @@ struct CommandChecker: Sendable {
             }
         }
         tokens[clusterChain] = LeaderIndexAndTerm(peer: index, term: term)
-        let end = promisedLeaseEnds[index] ?? .zero
         leaseEnds[index] = end
         if let other = leaseEnds.keys.filter({ $0 != index && sharesClusterChain($0, index) }).min()
         {

@@ -79,6 +79,10 @@ extension SimulatedOperator {
         guard hasNoViolations, let old = serviceHost else { return }
         beginPlannedServiceStop(of: old, scenario)
         let machine = cluster.freeze(old)
+        if scenario.plannedStop == .transfer {
+            cluster.checker.commands.frozenDuringHandOver = LeaderIndexAndTerm(
+                peer: old, term: peers[old].node.durable.term)
+        }
         if scenario.cutTimeAfterWaking != nil {
             applyFaultToLinks(of: old, \.cutUntil, until: .never)
         }
