@@ -1,17 +1,10 @@
 import RaftGuard
-import RaftService
 import Testing
 
 @testable import RaftSimulation
 
 @Suite("The delay of the failback to a preferred machine on which the service keeps failing")
 struct FailbackDelayTests {
-    enum Setup: Sendable {
-        /// Only the address moves, under `--check-on all`.
-        case address
-        case addressCheckedOnLeader, unit, command, standby, commandWithOnExitExit
-    }
-
     enum Failure: Sendable { case crash, failedCheck, missingProgram }
 
     /// The seconds for which the service stays away, rounded to a multiple of ten.
@@ -20,7 +13,7 @@ struct FailbackDelayTests {
     /// healthy minute, and the sixth after 10 s again.
     static let usualDelays = [40, 50, 70, 110, 30, 40]
 
-    static let table: [(Setup, Failure, [Int])] = [
+    static let table: [(ServiceSetup, Failure, [Int])] = [
         (.address, .failedCheck, usualDelays),
         (.addressCheckedOnLeader, .failedCheck, usualDelays),
         (.unit, .crash, usualDelays),
@@ -37,7 +30,7 @@ struct FailbackDelayTests {
     ]
 
     @Test("each setup and kind of failure has the delays of the table", arguments: table)
-    func delays(setup: Setup, failure: Failure, expected: [Int]) {
+    func delays(setup: ServiceSetup, failure: Failure, expected: [Int]) {
         var run = cluster(setup)
         var delays: [Int] = []
         for workingSeconds in [10, 10, 10, 10, 70, 10] {
@@ -51,44 +44,21 @@ struct FailbackDelayTests {
 
     @Test(
         "a start period of 90 s is no healthy minute, and no failback cuts it short",
-        arguments: [Setup.unit, .command, .commandWithOnExitExit])
-    func longStartPeriod(setup: Setup) {
+        arguments: [ServiceSetup.unit, .command, .commandWithOnExitExit])
+    func longStartPeriod(setup: ServiceSetup) {
         var run = cluster(setup, check: HealthCheckPlan(startupGrace: .seconds(90)))
         run.verifyFailbackDelays()
         #expect(run.cluster.violations == [])
     }
 
     /// Returns a cluster whose service has just arrived on the preferred peer 1.
-    private func cluster(_ setup: Setup, check: HealthCheckPlan = HealthCheckPlan())
+    private func cluster(_ setup: ServiceSetup, check: HealthCheckPlan = HealthCheckPlan())
         -> SimulatedOperator
     {
-        var settings = Settings(peers: 3, seed: 1)
-        settings.requireFault(.priority)
-        settings.priorities = [2, 1, 1]
-        settings.isPreempting = true
-        settings.hasGuards = true
-        settings.command = setup.command(check: check)
-        var run = SimulatedOperator(settings)
+        var run = SimulatedOperator(setup.settings(priorities: [2, 1, 1], check: check))
         run.startWithoutFaults()
         _ = run.awaitFailback(to: 0)
         return run
-    }
-}
-
-extension FailbackDelayTests.Setup {
-    fileprivate func command(check: HealthCheckPlan) -> CommandSettings {
-        let service: GuardPlan.ServiceKind =
-            switch self {
-            case .address, .addressCheckedOnLeader: .nothing
-            case .unit: .units
-            case .command, .standby, .commandWithOnExitExit: .command
-            }
-        var command = CommandSettings(
-            name: "app", exitPolicy: self == .commandWithOnExitExit ? .exit : .resign,
-            plan: GuardPlan(check: check, service: service, holdsAddress: service == .nothing),
-            isStandby: self == .standby)
-        if self == .address { command.checkScope = .all }
-        return command
     }
 }
 

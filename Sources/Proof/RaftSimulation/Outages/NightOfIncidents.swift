@@ -242,7 +242,7 @@ struct NightOfIncidents {
 
 extension SimulatedCluster {
     /// The machine whose service would answer a client now.
-    fileprivate var servingMachine: Int? {
+    var servingMachine: Int? {
         guard let machine = serviceHistory.current?.machine else { return nil }
         return hasWorkingService(machine) && !defectFailsCheck(at: machine) ? machine : nil
     }
