@@ -83,7 +83,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var nextPreemption = Instant.zero
 
     /// The delay before the next failback, for each peer that has had one under `--on-exit exit`.
-    var failbackBackoffs: [NodeID: FailbackBackoff] = [:]
+    var failbackWaits: [NodeID: LeaderFailbackWait] = [:]
 
     /// Why this leader has last planned a hand-over.
     var handOverCause = Outage.Cause.steppedDown

@@ -4,19 +4,19 @@ internal import Raft
 // all the waits before it.
 //
 // 1. The preferred peer sets `Fitness.mustNotPreempt`:
-//    - for a `FailbackDelay`, after repeated failures or bad links (`FailbackHold`);
+//    - for a `DoublingDelay`, after repeated failures or bad links (`PreferredPeerFailbackWait`);
 //    - for ten minutes after it has resigned for lack of the store's socket (`LeaderCommand`);
 //    - while systemd is silent (`LeaderCommand`), or the program is missing (`ServiceHealth`);
 //    - while its machine boots (`ServiceServer`);
 //    - while its disk is full (`RaftServer+Sending.swift`).
 //
-// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a `FailbackDelay` of 10 s
+// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a `DoublingDelay` of 10 s
 //    keeps the service away for 40 s. The 30 s begin again whenever the preferred peer is silent,
 //    drained, behind, warming up or failing its check, or has poor links.
 //
 // 3. Meanwhile, the leader holds the failback back in this file:
 //    - during a pause, a rehearsal, or a change of the service that awaits a restart;
-//    - for its own `FailbackDelay` and those 30 s, under `--on-exit exit`;
+//    - for its own `DoublingDelay` and those 30 s, under `--on-exit exit`;
 //    - for a limited time until its own run has worked or failed, if the service has failed on the
 //      preferred peer and has not worked anywhere since.
 //
@@ -37,7 +37,7 @@ extension RaftServer {
 
     /// Returns whether this leader should keep the service for now, although `peer` is preferred.
     func postponesFailback(to peer: NodeID, at now: Instant) -> Bool {
-        now < failbackBackoffs[peer]?.end ?? .zero || shouldFinishTrial(before: peer, at: now)
+        now < failbackWaits[peer]?.end ?? .zero || shouldFinishTrial(before: peer, at: now)
     }
 
     /// Whether this peer is preferred to its leader, and willing to take over.
@@ -48,16 +48,16 @@ extension RaftServer {
 
     mutating func recordFailback(to peer: NodeID) {
         guard settings.exitsAfterFailedRun else { return }
-        failbackBackoffs[peer, default: FailbackBackoff()].recordFailback()
+        failbackWaits[peer, default: LeaderFailbackWait()].recordFailback()
     }
 
-    mutating func updateFailbackBackoffs(
+    mutating func updateFailbackWaits(
         from runs: RecentRuns, in message: Message, at now: Instant
     ) {
         let leader: NodeID? =
             if case .appendEntries(let request) = message { request.leader } else { nil }
-        for peer in failbackBackoffs.keys {
-            failbackBackoffs[peer]?.update(
+        for peer in failbackWaits.keys {
+            failbackWaits[peer]?.update(
                 runs, on: peer, isLeading: peer == leader,
                 longestStart: settings.longestCheckedStart, at: now)
         }

@@ -70,7 +70,7 @@ extension RaftServer {
             }
         guard let runs else { return }
         node.report(.recentRuns(runs))
-        updateFailbackBackoffs(from: runs, in: message, at: now)
+        updateFailbackWaits(from: runs, in: message, at: now)
         if case .appendEntries(let request) = message {
             failedTrials.update(runs, from: request.leader, in: request.term, on: node.id)
         }

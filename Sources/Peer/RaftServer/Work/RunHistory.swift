@@ -42,7 +42,7 @@ package struct RunHistory: Hashable, Sendable {
     package private(set) var backoffEnd = Instant.zero
 
     /// What keeps this peer from taking the leadership back after a failure or bad links.
-    package var failback = FailbackHold()
+    package var failback = PreferredPeerFailbackWait()
 
     /// The backoff after the next failure.
     ///

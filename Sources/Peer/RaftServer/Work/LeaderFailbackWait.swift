@@ -2,15 +2,16 @@ internal import Raft
 
 /// Makes a leader wait longer after each failback to one peer that has ended with a failure.
 ///
-/// A preferred peer normally delays its own return, in its `FailbackHold`. Under `--on-exit exit` it
-/// forgets that delay with each failure, so the peer that hands over to it has to remember.
-/// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s. Instead, peer 1
-/// waits 40 s, 50 s, 70 s and so on, until the service has worked on peer 2 for a minute.
-struct FailbackBackoff: Hashable, Sendable {
+/// A preferred peer normally delays its own return, in its `PreferredPeerFailbackWait`. Under
+/// `--on-exit exit` it forgets that delay with each failure, so the peer that hands over to it has
+/// to remember. Otherwise a broken peer 2 would take the service away from peer 1 every 30 s.
+/// Instead, peer 1 waits 40 s, 50 s, 70 s and so on, until the service has worked on peer 2 for a
+/// minute.
+struct LeaderFailbackWait: Hashable, Sendable {
     /// The earliest time of the next failback.
     private(set) var end = Instant.zero
 
-    private var delay = FailbackDelay()
+    private var delay = DoublingDelay()
 
     /// Whether no failure has been counted since the last failback.
     private var awaitsOutcome = false
@@ -38,7 +39,7 @@ struct FailbackBackoff: Hashable, Sendable {
             let since = workingSince ?? now
             workingSince = since
             if now - since >= max(RunHistory.healthyRunLength, longestStart) {
-                self = FailbackBackoff()
+                self = LeaderFailbackWait()
             }
             return
         }

@@ -8,9 +8,9 @@ package import Raft
 /// on peer 2 erases them all.
 ///
 /// Bad links are counted in the same way, but separately.
-package struct FailbackHold: Hashable, Sendable {
+package struct PreferredPeerFailbackWait: Hashable, Sendable {
     private(set) var endAfterFailure = Instant.zero
-    private var failureDelay = FailbackDelay()
+    private var failureDelay = DoublingDelay()
 
     /// Whether nothing has failed since the last healthy minute.
     private var forgivesNextFailure = false
@@ -20,7 +20,7 @@ package struct FailbackHold: Hashable, Sendable {
     private(set) var hasFailedAsLeader = false
 
     private(set) var endAfterBadLinks = Instant.zero
-    private var linkDelay = FailbackDelay()
+    private var linkDelay = DoublingDelay()
 
     /// Whether this peer has had bad links since its last healthy minute.
     private var hasHadBadLinks = false
@@ -80,7 +80,7 @@ package struct FailbackHold: Hashable, Sendable {
 
     /// Ends the hold, and lets the delays begin again at their shortest.
     mutating func forgetTrouble() {
-        var fresh = FailbackHold()
+        var fresh = PreferredPeerFailbackWait()
         fresh.lastTermWithBadLinks = lastTermWithBadLinks
         fresh.workingSince = workingSince
         self = fresh

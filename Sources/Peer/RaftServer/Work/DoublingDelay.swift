@@ -3,9 +3,9 @@
 /// It doubles with each failure. Otherwise a broken machine with a high priority would take the
 /// service away from a healthy machine twice a minute.
 ///
-/// The preferred peer keeps this value in its `FailbackHold`. If it would forget the value, its
-/// leader keeps one in a `FailbackBackoff`.
-struct FailbackDelay: Hashable, Sendable {
+/// The preferred peer keeps this value in its `PreferredPeerFailbackWait`. If it would forget the
+/// value, its leader keeps one in a `LeaderFailbackWait`.
+struct DoublingDelay: Hashable, Sendable {
     private static let range = Duration.seconds(10)...Duration.seconds(1_000)
 
     private var length = range.lowerBound
