@@ -92,6 +92,7 @@ extension Follower {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         roundTrip = nil
         jitter = .zero
+        endOfToleratedSilence = .zero
         following?.cause = nil
         following?.leaderCommit = .zero
         following?.missingCommittedEntry = nil

@@ -151,6 +151,19 @@ extension Follower {
             timing.isProbing ? .trusting(until: heartbeatDeadline(timing, after: now)) : .off
     }
 
+    /// Decides, at the first probe, how long the leader may stay silent.
+    ///
+    /// The followers' last heartbeats are up to half a period apart. If each counted from its own,
+    /// that difference would decide the election, and not the order of the slots. But they all send
+    /// their first probe together, because the first to miss a heartbeat tells the others. So each
+    /// counts from the last heartbeat of that follower, unless it was too busy to probe in time.
+    mutating func beginSilence(at now: Instant, after lastContact: Instant, _ timing: Timing) {
+        let elapsed = timing.heartbeatPeriod + FailureDetector.minHeartbeatTolerance
+        endOfToleratedSilence = min(
+            now + max(.zero, timing.toleratedSilence - elapsed),
+            lastContact + FailureDetector.maxJitter + timing.toleratedSilence)
+    }
+
     /// Returns the time at which the heartbeat that follows `lastContact` counts as late.
     func heartbeatDeadline(_ timing: Timing, after lastContact: Instant) -> Instant {
         lastContact + timing.heartbeatPeriod + heartbeatTolerance

@@ -87,12 +87,15 @@ extension RaftNode {
             follower.lastProbeTimeout, follower.roundTrip == nil ? due - step.now : .zero)
         var probing = follower.failureDetector.detectorAfterNextProbe(
             at: step.now, interval: follower.probeInterval, lastInterval: lastInterval)
-        if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
+        if probing == nil, case let end = follower.endOfToleratedSilence, step.now < end {
             let next = min(step.now + timing.heartbeatPeriod, end)
             probing = .probing(sent: FailureDetector.maxProbes, next: next)
         }
         guard let probing else { return suspectLeader(.silent, &step) }
         let isLate = step.now >= due
+        if follower.failureDetector.probesSent == 0 {
+            role.follower?.beginSilence(at: step.now, after: lastContact, timing)
+        }
         if follower.failureDetector.probesSent == 0, isLate {
             step.observe(.heartbeatLate(leader: leader))
             // Ask the other followers to probe too, because only a majority can replace the leader.

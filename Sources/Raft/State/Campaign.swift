@@ -26,7 +26,7 @@ struct Campaign: Hashable, Sendable {
     /// and sends fewer requests.
     private static let maxUnansweredCampaigns = 8
 
-    /// Whether this is a pre-vote that has been won, but gives a silent leader time to contradict.
+    /// Whether this is a pre-vote that has been won, but gives the leader or a rival time to speak.
     var isDelayed = false
 
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {

@@ -52,6 +52,12 @@ public struct Follower: Hashable, Sendable {
     var leaderStatus = LeaderStatus.leaderless(suspected: nil, unheard: nil)
     var timer: ElectionTimer
     var failureDetector = FailureDetector.off
+
+    /// When the leader's silence will have lasted long enough for a suspicion.
+    ///
+    /// The value applies only while this follower probes the leader.
+    var endOfToleratedSilence = Instant.zero
+
     /// The pre-vote that this follower is conducting, or `nil` if none is in progress.
     var preVote: Campaign?
 

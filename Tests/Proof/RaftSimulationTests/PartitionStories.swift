@@ -91,18 +91,18 @@ struct PartitionStories {
                 198 peer 3 suspects leader 1: the leader stopped answering
                 198 peer 4 suspects leader 1: the leader stopped answering
                 208 peer 5 suspects leader 1: the leader stopped answering
-                211 peer 3 starts an election in term 2, because the previous leader stopped \
+                221 peer 3 starts an election in term 2, because the previous leader stopped \
                 answering
-                212 peer 2 refuses peer 3 its vote in term 2: leader 1 was heard just now
-                212 peer 4 votes for peer 3 in term 2
-                212 peer 5 votes for peer 3 in term 2
-                213 peer 3 leads term 2 with 3 of 5 votes, because the previous leader stopped \
+                222 peer 2 refuses peer 3 its vote in term 2: leader 1 was heard just now
+                222 peer 4 votes for peer 3 in term 2
+                222 peer 5 votes for peer 3 in term 2
+                223 peer 3 leads term 2 with 3 of 5 votes, because the previous leader stopped \
                 answering
-                214 peer 4 follows peer 3, the leader of term 2, elected because the previous \
+                224 peer 4 follows peer 3, the leader of term 2, elected because the previous \
                 leader stopped answering
-                214 peer 2 follows peer 3, the leader of term 2, elected because the previous \
+                224 peer 2 follows peer 3, the leader of term 2, elected because the previous \
                 leader stopped answering
-                214 peer 5 follows peer 3, the leader of term 2, elected because the previous \
+                224 peer 5 follows peer 3, the leader of term 2, elected because the previous \
                 leader stopped answering
                 308 peer 1 no longer leads term 1: peer 2 is in term 2
                 """)

@@ -33,9 +33,9 @@ struct PreferredMachineTests {
             unit, Restart=, slow    down 721 s    6 x     back at 721 s
             command, slow           down 721 s    6 x     back at 721 s
         a power cut, with a second choice
-            address                 down 3 s      2 x     not back
-            unit, Restart=          down 7 s      2 x     not back
-            command                 down 7 s      2 x     not back
+            address                 down 3 s      1 x     not back
+            unit, Restart=          down 5 s      1 x     not back
+            command                 down 5 s      1 x     not back
         its links fail for 5 s in every 45 s, for 9 minutes
             command                 down 27 s     12 x    back at 601 s
         one crash, and no spare passes its check in 90 s

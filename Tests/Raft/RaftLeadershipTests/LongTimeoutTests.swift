@@ -33,7 +33,8 @@ struct LongTimeoutTests {
         arguments: [false, true])
     func silence(isPrompted: Bool) {
         var follower = Scenario.following(1, timing: timing)
-        let end = follower.now + .milliseconds(2_700)
+        // The peer that prompts this one has not heard the leader for 110 ms.
+        let end = follower.now + .milliseconds(isPrompted ? 2_590 : 2_700)
         if isPrompted { follower.receive(.probe(5, isLeaderLate: true), from: 2) }
         while follower.node.deadline < end {
             #expect(follower.waitForDeadline().messages(to: 1) == [.probe(5)])

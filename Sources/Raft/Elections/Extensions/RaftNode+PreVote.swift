@@ -103,8 +103,24 @@ extension RaftNode {
         role.follower?.preVote?.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
         if preVote.cause == .silent, rankSuccessors(at: step.now).waitsForSilentLeader {
             delayElectionIfPreVoteWon(by: step.now - sendTime + Timing.electionSlotInterval, &step)
+        } else if preVote.cause == .silent, mayHearFromBetterSuccessor {
+            delayElectionIfPreVoteWon(by: Timing.electionSlotInterval, &step)
         } else {
             startElectionIfPreVoteWon(&step)
+        }
+    }
+
+    /// Whether a peer that might replace a silent leader has yet to grant this pre-vote.
+    ///
+    /// Suppose that the leader of five peers falls silent, and that only peer 4 has a ready standby.
+    /// Peer 2 asks first, and peer 4 asks in return instead of answering. Peers 3 and 5 already give
+    /// peer 2 a majority, so it has to wait a moment to hear of its rival. That delays no
+    /// service, because the winner has to wait for the old lease anyway.
+    private var mayHearFromBetterSuccessor: Bool {
+        guard let preVote = role.follower?.preVote else { return false }
+        return others.contains {
+            $0 != preVote.suspectedLeader && membership.priority(of: $0) > 0
+                && !preVote.granted.contains($0)
         }
     }
 
