@@ -1,4 +1,8 @@
+import Raft
 import RaftGuard
+import RaftServer
+import RaftService
+import RaftWire
 import Testing
 
 @testable import RaftSimulation
@@ -11,7 +15,7 @@ struct FailbackDelayTests {
     ///
     /// The first four failures come 10 s after the service has arrived. The fifth comes after a
     /// healthy minute, and the sixth after 10 s again.
-    static let usualDelays = [40, 50, 70, 110, 30, 40]
+    static let usualDelays = [40, 50, 70, 900, 30, 40]
 
     static let table: [(ServiceSetup, Failure, [Int])] = [
         (.address, .failedCheck, usualDelays),
@@ -43,7 +47,7 @@ struct FailbackDelayTests {
     }
 
     @Test(
-        "a start period of 90 s is no healthy minute, and no failback cuts it short",
+        "a start period of 90 s is no healthy minute, and only the first failback cuts it short",
         arguments: [ServiceSetup.unit, .command, .commandWithOnExitExit])
     func longStartPeriod(setup: ServiceSetup) {
         var run = cluster(setup, check: HealthCheckPlan(startupGrace: .seconds(90)))

@@ -16,10 +16,10 @@ struct PreferredMachineTests {
             unit, Restart=          down 4 s      2 x     back at 32 s
             command                 down 4 s      2 x     back at 32 s
             --on-exit exit          down 4 s      2 x     back at 33 s
-            unit, slow              down 240 s    2 x     back at 240 s
-            unit, Restart=, slow    down 240 s    2 x     back at 240 s
-            command, slow           down 240 s    2 x     back at 240 s
-            --on-exit exit, slow    down 240 s    2 x     back at 240 s
+            unit, slow              down 180 s    1 x     back at 180 s
+            unit, Restart=, slow    down 180 s    1 x     back at 180 s
+            command, slow           down 180 s    1 x     back at 180 s
+            --on-exit exit, slow    down 180 s    1 x     back at 180 s
         one reboot, which takes a minute
             address                 down 0 s      2 x     back at 94 s
             unit, Restart=          down 4 s      2 x     back at 96 s
@@ -28,10 +28,10 @@ struct PreferredMachineTests {
             command, slow           down 214 s    1 x     back at 214 s
         a bad deployment, repaired after 10 minutes
             address                 down 2 s      2 x     back at 631 s
-            unit, Restart=          down 18 s     8 x     back at 847 s
-            command                 down 18 s     8 x     back at 847 s
-            unit, Restart=, slow    down 721 s    6 x     back at 721 s
-            command, slow           down 721 s    6 x     back at 721 s
+            unit, Restart=          down 13 s     6 x     back at 1095 s
+            command                 down 13 s     6 x     back at 1095 s
+            unit, Restart=, slow    down 661 s    5 x     back at 1442 s
+            command, slow           down 661 s    5 x     back at 1442 s
         a power cut, with a second choice
             address                 down 3 s      1 x     not back
             unit, Restart=          down 5 s      1 x     not back
@@ -39,36 +39,36 @@ struct PreferredMachineTests {
         its links fail for 5 s in every 45 s, for 9 minutes
             command                 down 27 s     12 x    back at 601 s
         one crash, and no spare passes its check in 90 s
-            unit, Restart=          down 186 s    1 x     back at 186 s
-            command                 down 186 s    1 x     back at 186 s
+            unit, Restart=          down 62 s     1 x     back at 62 s
+            command                 down 62 s     1 x     back at 62 s
         it stays broken, and the first spare fails its check for 90 s
-            unit, Restart=          down 99 s     3 x     not back
-            command                 down 99 s     3 x     not back
-            --on-exit exit          down 99 s     3 x     not back
+            unit, Restart=          down 154 s    1 x     not back
+            command                 down 154 s    1 x     not back
+            --on-exit exit          down 154 s    1 x     not back
         it stays broken for 8 hours
-            command                 down 79 s     35 x    not back
+            command                 down 18 s     8 x     not back
         it stays broken for an hour
             address                 down 2 s      1 x     not back
-            unit, Restart=          down 25 s     11 x    not back
-            --on-exit exit          down 25 s     11 x    not back
-            command, slow           down 1202 s   10 x    not back
+            unit, Restart=          down 13 s     6 x     not back
+            --on-exit exit          down 13 s     6 x     not back
+            command, slow           down 661 s    5 x     not back
         it crashes 10 s after each start, for an hour
-            command                 down 20 s     19 x    not back
+            command                 down 12 s     11 x    not back
         it is repaired after 6 minutes, and then the spare loses its power
             address                 down 5 s      2 x     back at 368 s
-            unit, Restart=          down 30 s     7 x     back at 382 s
-            command                 down 30 s     7 x     back at 382 s
+            unit, Restart=          down 28 s     6 x     back at 382 s
+            command                 down 28 s     6 x     back at 382 s
         it is repaired after 6 minutes, and then the only spare fails
             address                 down 5 s      2 x     back at 367 s
-            unit, Restart=          down 15 s     7 x     back at 367 s
-            command                 down 15 s     7 x     back at 367 s
+            unit, Restart=          down 13 s     6 x     back at 367 s
+            command                 down 13 s     6 x     back at 367 s
         it is repaired after 6 minutes, gets a transfer, and later crashes once
             address                 down 5 s      4 x     back at 518 s
-            unit, Restart=          down 19 s     9 x     back at 517 s
-            --on-exit exit          down 19 s     9 x     back at 518 s
+            unit, Restart=          down 17 s     8 x     back at 517 s
+            --on-exit exit          down 17 s     8 x     back at 518 s
         it stays broken, and the second choice boots after 6 minutes
-            command                 down 23 s     10 x    not back
-            --on-exit exit          down 32 s     14 x    not back
+            command                 down 16 s     7 x     not back
+            --on-exit exit          down 25 s     11 x    not back
         it fails on all machines for 10 minutes
             address                 down 600 s    1 x     back at 600 s
             unit, Restart=          down 607 s    1 x     back at 607 s
@@ -79,7 +79,7 @@ struct PreferredMachineTests {
             --on-exit exit          down 2 s      150 x   back at 1522 s
         it crashes 45 s after each start on all machines, for 25 minutes
             command                 down 0 s      34 x    back at 1481 s
-            --on-exit exit          down 2 s      37 x    back at 1514 s
+            --on-exit exit          down 0 s      37 x    back at 1482 s
         """
 
     @Test("each story has the outages of the table", .long)

@@ -17,10 +17,16 @@ enum ServiceSetup: String, Sendable {
     case commandWithOnExitExit = "--on-exit exit"
 
     /// Returns the settings of a calm cluster with one peer for each of the priorities.
+    ///
+    /// The election timeout is that of `raftctl init`. Heartbeats are five times rarer, because
+    /// simulating them for hours takes most of the time.
     func settings(priorities: [Int], check: HealthCheckPlan = HealthCheckPlan(), seed: UInt64 = 1)
         -> Settings
     {
         var settings = Settings(peers: priorities.count, seed: seed)
+        settings.timing = Timing(
+            heartbeatInterval: .milliseconds(500),
+            electionTimeout: Timing(shortestTimeout: Timing.recommendedTimeout).electionTimeout)
         settings.requireFault(.priority)
         settings.priorities = priorities
         settings.isPreempting = true

@@ -8,9 +8,6 @@ import RaftWire
 
 /// A simulated cluster, and a client that tries its service all the time.
 ///
-/// The election timeout is that of `raftctl init`. Heartbeats are five times rarer, because
-/// simulating them for hours takes most of the time.
-///
 /// The machine with index 0 is preferred. At the beginning, the service has worked there for more
 /// than a minute.
 struct WatchedCluster {
@@ -25,9 +22,6 @@ struct WatchedCluster {
     init(_ setup: ServiceSetup, priorities: [Int], startDuration: Duration, startPeriod: Duration) {
         var settings = setup.settings(
             priorities: priorities, check: HealthCheckPlan(startupGrace: startPeriod))
-        settings.timing = Timing(
-            heartbeatInterval: .milliseconds(500),
-            electionTimeout: Timing(shortestTimeout: Timing.recommendedTimeout).electionTimeout)
         settings.hasSkewedClocks = false
         self.setup = setup
         self.startDuration = startDuration

@@ -60,7 +60,7 @@ struct AddressFailbackTests {
             rig.failCheck()
             _ = rig.ask(.transfer(to: nil))
             rig.finishHandOver()
-            #expect(rig.server.command?.history.failback.endAfterFailure == .zero)
+            #expect(rig.server.command?.history.failback.end(on: rig.server.node) == .zero)
             #expect(rig.server.command?.history.health.hasFailedAsLeader == false)
         }
     }

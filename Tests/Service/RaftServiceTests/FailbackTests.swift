@@ -41,13 +41,18 @@ struct FailbackTests {
         rig.heartbeat(from: 3, term: term.number)
         rig.now = rig.now + length
         rig.heartbeat(from: 3, term: term.number)
+        takeBack(&rig, fails: fails)
+        guard startsAgain else { return }
+        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
+    }
+
+    private func takeBack(_ rig: inout Rig, fails: Bool) {
+        let term = rig.server.node.durable.term
         var request = TimeoutNow(term: term, leader: Self.preferred, lease: .zero)
         if fails { request.recentRuns = RecentRuns(failedPeers: [Self.preferred]) }
         rig.hear(.timeoutNow(request), from: 3)
         rig.replyAsPeers()
         rig.leadOn(for: .milliseconds(400))
-        guard startsAgain else { return }
-        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
     }
 
     @Test("under --on-exit exit, the leader doubles the delay, until a run has lasted a minute")
@@ -71,11 +76,59 @@ struct FailbackTests {
         #expect(awaitFailback(&rig) == 30)
     }
 
+    @Test("under --on-exit exit, a spare also counts the failback from another spare")
+    func otherSpare() {
+        var rig = leader(.exit)
+        let end = CommandEnd(.status(0), because: .ordered)
+        let term = rig.server.node.durable.term
+        rig.hearHeartbeat(from: 3, in: term.next, RecentRuns(lastWorkingPeer: NodeID(2)))
+        rig.take(.guardReport(.ended(term, end)))
+        takeBack(&rig, fails: true)
+        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
+        #expect(awaitFailback(&rig) == 40)
+    }
+
+    @Test("a preferred peer's long wait lapses while the service fails on the leader")
+    func failingSpare() {
+        var settings = Rig.settings(peers: Rig.peers(2, 1, 1))
+        settings.isPreempting = true
+        var rig = Rig(settings, command: CommandSettings(name: "./svc", exitPolicy: .restart))
+        rig.lead()
+        let working = RecentRuns(lastWorkingPeer: NodeID(2))
+        for _ in 1...3 {
+            rig.take(.guardReport(.cannotStart(rig.server.node.durable.term, errno: 2)))
+            let term = rig.server.node.durable.term.next
+            rig.now = rig.now + .seconds(70)
+            rig.hearHeartbeat(from: 2, in: term, working)
+            rig.hear(.timeoutNow(TimeoutNow(term: term, leader: NodeID(2), lease: .zero)), from: 2)
+            rig.replyAsPeers()
+            rig.leadOn(for: .milliseconds(400))
+        }
+        rig.take(.guardReport(.cannotStart(rig.server.node.durable.term, errno: 2)))
+        let term = rig.server.node.durable.term.next
+        let delays = [working, RecentRuns(failedPeers: [NodeID(2)]), working].map { runs in
+            rig.hearHeartbeat(from: 2, in: term, runs)
+            return rig.remainingFailbackDelay
+        }
+        #expect(delays == [.seconds(870), .seconds(80), .seconds(870)])
+    }
+
     @Test("a run that neither works nor fails holds back the failback for a minute")
     func openTrial() {
         var rig = leader(.resign)
         #expect(awaitFailback(&rig) == 30)
         visitPreferredPeer(&rig, for: .seconds(1), fails: true, startsAgain: false)
         #expect(awaitFailback(&rig) == 60)
+    }
+}
+
+extension Rig {
+    fileprivate mutating func hearHeartbeat(from leader: UInt64, in term: Term, _ runs: RecentRuns)
+    {
+        var heartbeat = AppendEntries(
+            term: term, leader: NodeID(leader), previous: .zero, commit: .zero,
+            cause: .leadershipTransfer)
+        heartbeat.recentRuns = runs
+        hear(.appendEntries(heartbeat), from: leader)
     }
 }

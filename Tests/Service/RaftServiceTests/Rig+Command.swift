@@ -26,8 +26,7 @@ extension Rig {
 
     /// How much longer this peer's failures or bad links hold back a failback to it.
     var remainingFailbackDelay: Duration {
-        guard let hold = server.command?.history.failback else { return .zero }
-        return max(now, hold.endAfterFailure, hold.endAfterBadLinks) - now
+        max(now, server.command?.history.failback.end(on: server.node) ?? now) - now
     }
 }
 

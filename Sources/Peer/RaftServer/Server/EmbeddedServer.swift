@@ -132,7 +132,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             peer.report(.run(.up(since: now), in: term, at: now))
         }
         attempts?.updateReportedState(work, peer.node, at: now)
-        attempts?.history.failback.recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
+        attempts?.history.failback.observe(peer, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }

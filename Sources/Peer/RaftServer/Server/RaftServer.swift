@@ -82,8 +82,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The time until which a client has asked this leader not to hand over for priority.
     var nextPreemption = Instant.zero
 
-    /// The delay before the next failback, for each peer that has had one under `--on-exit exit`.
+    /// The failures on each preferred peer that delay a failback from this one.
     var failbackWaits: [NodeID: LeaderFailbackWait] = [:]
+    var failbackArrival = FailbackArrival()
 
     /// Why this leader has last planned a hand-over.
     var handOverCause = Outage.Cause.steppedDown

@@ -1,28 +1,51 @@
 internal import Raft
 
-/// Makes a leader wait longer after each failback to one peer that has ended with a failure.
+/// What a peer remembers of the failures on one preferred peer, for the time when it leads itself.
 ///
 /// A preferred peer normally delays its own return, in its `PreferredPeerFailbackWait`. Under
-/// `--on-exit exit` it forgets that delay with each failure, so the peer that hands over to it has
-/// to remember. Otherwise a broken peer 2 would take the service away from peer 1 every 30 s.
-/// Instead, peer 1 waits 40 s, 50 s, 70 s and so on, until the service has worked on peer 2 for a
-/// minute.
+/// `--on-exit exit` it forgets that delay with each failure, so the other peers have to remember.
+/// Otherwise a broken peer 2 would take the service away from peer 1 every 30 s.
+///
+/// Everything is forgotten once the service has worked on the preferred peer for a minute.
 struct LeaderFailbackWait: Hashable, Sendable {
-    /// The earliest time of the next failback.
-    private(set) var end = Instant.zero
+    private struct Failback: Hashable {
+        let hasInterruptedWorkingSpare: Bool
+    }
 
-    private var delay = DoublingDelay()
+    /// How often the service has left the preferred peer after a failure.
+    ///
+    /// `RecentRuns` cannot tell, because it also lists each restart by systemd.
+    private(set) var departuresAfterFailure = 0
 
-    /// Whether no failure has been counted since the last failback.
-    private var awaitsOutcome = false
+    private var delay = DelayAfterFailures()
+
+    /// The last failback, unless its failure has been counted.
+    private var openFailback: Failback?
+
+    /// The latest term that the preferred peer is known to have led.
+    private var lastLedTerm = Term.zero
+    private var lastFailedTerm = Term.zero
 
     /// Since when the service is known to work on the preferred peer.
     private var workingSince: Instant?
 
-    mutating func recordFailback() {
-        awaitsOutcome = true
+    /// The earliest time of the next failback.
+    var end: Instant { delay.end == .zero ? .zero : delay.end + RaftNode.preemptionDelay }
+
+    mutating func recordFailback(interruptsWorkingSpare: Bool) {
+        openFailback = Failback(hasInterruptedWorkingSpare: interruptsWorkingSpare)
         workingSince = nil
     }
+
+    /// Records that the preferred peer has taken the service from a working spare.
+    ///
+    /// That may have been another spare, and this one may lead next. Before the end of the delay,
+    /// the cause was an operator's transfer.
+    mutating func recordArrivalFromWorkingSpare(at now: Instant) {
+        if now >= delay.end { recordFailback(interruptsWorkingSpare: true) }
+    }
+
+    mutating func recordLeadership(in term: Term) { lastLedTerm = max(lastLedTerm, term) }
 
     /// Records what another leader says about the recent runs on the preferred `peer`.
     ///
@@ -38,15 +61,26 @@ struct LeaderFailbackWait: Hashable, Sendable {
         if runs == RecentRuns(lastWorkingPeer: peer) {
             let since = workingSince ?? now
             workingSince = since
-            if now - since >= max(RunHistory.healthyRunLength, longestStart) {
-                self = LeaderFailbackWait()
-            }
+            if now - since >= max(RunHistory.healthyRunLength, longestStart) { forgetFailures() }
             return
         }
         workingSince = nil
         // The delay must not run out while systemd is still restarting a unit there.
-        guard awaitsOutcome, !isLeading, runs.failedPeers.contains(peer) else { return }
-        awaitsOutcome = false
-        end = now + delay.advance() + RaftNode.preemptionDelay
+        if !isLeading, runs.failedPeers.contains(peer) { recordDeparture(at: now) }
+    }
+
+    private mutating func recordDeparture(at now: Instant) {
+        if lastFailedTerm < lastLedTerm { departuresAfterFailure += 1 }
+        lastFailedTerm = lastLedTerm
+        guard let failback = openFailback else { return }
+        openFailback = nil
+        delay.recordFailure(
+            hasInterruptedWorkingSpare: failback.hasInterruptedWorkingSpare, at: now)
+    }
+
+    private mutating func forgetFailures() {
+        var fresh = LeaderFailbackWait()
+        fresh.lastLedTerm = lastLedTerm
+        self = fresh
     }
 }

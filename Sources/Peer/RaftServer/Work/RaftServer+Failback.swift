@@ -4,24 +4,24 @@ internal import Raft
 // all the waits before it.
 //
 // 1. The preferred peer sets `Fitness.mustNotPreempt`:
-//    - for a `DoublingDelay`, after repeated failures or bad links (`PreferredPeerFailbackWait`);
+//    - after repeated failures or bad links (`PreferredPeerFailbackWait`);
 //    - for ten minutes after it has resigned for lack of the store's socket (`LeaderCommand`);
 //    - while systemd is silent (`LeaderCommand`), or the program is missing (`ServiceHealth`);
 //    - while its machine boots (`ServiceServer`);
 //    - while its disk is full (`RaftServer+Sending.swift`).
 //
-// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a `DoublingDelay` of 10 s
-//    keeps the service away for 40 s. The 30 s begin again whenever the preferred peer is silent,
-//    drained, behind, warming up or failing its check, or has poor links.
+// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a delay of 10 s keeps the
+//    service away for 40 s. The 30 s begin again whenever the preferred peer is silent, drained,
+//    behind, warming up or failing its check, or has poor links.
 //
 // 3. Meanwhile, the leader holds the failback back in this file:
 //    - during a pause, a rehearsal, or a change of the service that awaits a restart;
-//    - for its own `DoublingDelay` and those 30 s, under `--on-exit exit`;
+//    - after repeated failures under `--on-exit exit` (`LeaderFailbackWait`);
 //    - for a limited time until its own run has worked or failed, if the service has failed on the
 //      preferred peer and has not worked anywhere since.
 //
-// The last two waits also delay a failback to a second choice. That peer knows nothing of them, and
-// might pass the service on to the broken first choice at once.
+// The last two waits also delay a failback to a second choice that ranks behind the first. That peer
+// may know nothing of them, and would then pass the service on to the broken first choice.
 extension RaftServer {
     /// Returns whether this leader would hand over to any peer for its priority.
     func allowsFailback(at now: Instant) -> Bool {
@@ -48,14 +48,29 @@ extension RaftServer {
 
     mutating func recordFailback(to peer: NodeID) {
         guard settings.exitsAfterFailedRun else { return }
-        failbackWaits[peer, default: LeaderFailbackWait()].recordFailback()
+        let isWorking = node.host.recentRuns == RecentRuns(lastWorkingPeer: node.id)
+        failbackWaits[peer, default: LeaderFailbackWait()]
+            .recordFailback(interruptsWorkingSpare: isWorking)
     }
 
-    mutating func updateFailbackWaits(
-        from runs: RecentRuns, in message: Message, at now: Instant
-    ) {
+    /// Notes that a preferred peer leads, so that a failure in that term counts against it.
+    mutating func recordPreferredLeader(in message: Message) {
+        guard settings.isPreempting, case .appendEntries(let request) = message,
+            node.membership.priority(of: request.leader) > node.membership.priority(of: node.id)
+        else { return }
+        failbackWaits[request.leader, default: LeaderFailbackWait()]
+            .recordLeadership(in: request.term)
+    }
+
+    mutating func updateFailbackWaits(from runs: RecentRuns, in message: Message, at now: Instant) {
+        if awaitsFailback { failbackArrival.update(runs, in: message, on: node.id, at: now) }
         let leader: NodeID? =
             if case .appendEntries(let request) = message { request.leader } else { nil }
+        if settings.exitsAfterFailedRun, let leader, let spare = runs.lastWorkingPeer,
+            spare != leader, runs.failedPeers.isEmpty
+        {
+            failbackWaits[leader]?.recordArrivalFromWorkingSpare(at: now)
+        }
         for peer in failbackWaits.keys {
             failbackWaits[peer]?.update(
                 runs, on: peer, isLeading: peer == leader,
@@ -69,12 +84,15 @@ extension RaftServer {
     /// which has 40 s for that. If peer 3 took over after 30 s, no run would fail on peer 1. It
     /// would get the service back each time, and peer 2 would not get its turn.
     ///
-    /// The wait is limited to a minute more than the check needs, because a unit may stay in its
-    /// start for ever.
+    /// After one accident, `peer` is more likely to work than this leader, so the wait lasts at most
+    /// a minute. Once the service has left `peer` twice, the time that the check needs is added. It
+    /// is still limited, because a unit may stay in its start for ever.
     private func shouldFinishTrial(before peer: NodeID, at now: Instant) -> Bool {
+        let keepsFailing = failbackWaits[peer]?.departuresAfterFailure ?? 0 >= 2
+        let limit =
+            RunHistory.healthyRunLength + (keepsFailing ? settings.longestCheckedStart : .zero)
         guard work.state == .running, let electionTime = node.electionTime,
-            now - electionTime < RunHistory.healthyRunLength + settings.longestCheckedStart,
-            let failedPeers = node.host.recentRuns?.failedPeers
+            now - electionTime < limit, let failedPeers = node.host.recentRuns?.failedPeers
         else { return false }
         // A proven run empties the list, and a failed one adds this leader at its end.
         return failedPeers.contains(peer) && failedPeers.last != node.id

@@ -54,6 +54,7 @@ extension RaftServer {
     mutating func adoptRecentRuns(from message: Message, at now: Instant) {
         // A witness without a service may lead for a moment, and has to pass the value on.
         guard node.host.recentRuns != nil || lacksCommand else { return }
+        recordPreferredLeader(in: message)
         let runs: RecentRuns? =
             switch message {
             case .appendEntries(let request)

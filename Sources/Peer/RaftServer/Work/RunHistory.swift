@@ -294,7 +294,7 @@ extension RunHistory {
     private mutating func beginBackoff(handsOver: Bool, in term: Term, at now: Instant) {
         backoffEnd = now + nextBackoff
         // A waiting standby has term zero, and no leadership to hand over.
-        if handsOver, term != .zero { failback.recordFailure(at: now) }
+        if handsOver, term != .zero { failback.recordFailure(in: term, at: now) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
         renewStreak(at: now)
     }

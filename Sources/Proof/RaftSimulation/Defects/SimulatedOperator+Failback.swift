@@ -4,16 +4,16 @@ internal import RaftService
 
 // The test of the failback to a preferred machine on which the service keeps failing.
 extension SimulatedOperator {
-    /// The 17 minutes that the manual gives as the longest delay of a failback, in microseconds.
+    /// The longest delay of a failback that a run can cause, in microseconds.
+    ///
+    /// These are the manual's 17 minutes. No run keeps a machine broken for long enough to reach the
+    /// wait of an hour, which `PreferredMachineTests` covers.
     static let longestFailback: Int64 = 1_035_000_000
 
     /// A minute, and the time that a service needs to start and to be proven.
     ///
-    /// Under `--on-exit exit`, the minute lasts at least as long as the start period.
-    private var healthyMinute: Duration {
-        let grace = settings.command?.exitPolicy == .exit ? startPeriod : .zero
-        return max(.seconds(70), grace + .seconds(15))
-    }
+    /// For the other peers, the minute lasts at least as long as the start period.
+    private var healthyMinute: Duration { max(.seconds(70), startPeriod + .seconds(15)) }
 
     private var startPeriod: Duration {
         settings.checksMachines ? .zero : cluster.guardPlan.check?.startupGrace ?? .zero
@@ -22,7 +22,8 @@ extension SimulatedOperator {
     /// Checks the rule of the manual, whatever has happened on the preferred machine before.
     ///
     /// After a healthy minute, the service returns from its first failure in 30 s, and from the next
-    /// two in 40 s and 50 s. A failback waits for a slow start on another machine.
+    /// two in 40 s and 50 s. A failback waits for a slow start on another machine: for up to a
+    /// minute after the first failure, and to its end after the second.
     mutating func verifyFailbackDelays() {
         guard hasNoViolations, let preferred = machineThatFailsBack, repairAllMachines() != nil,
             awaitFailback(to: preferred)
@@ -37,7 +38,8 @@ extension SimulatedOperator {
         for index in peers.indices where index != preferred && warmUp > .zero {
             cluster.setDefect(.warmsUp(warmUp), at: index)
         }
-        verifyFailback(to: preferred, takes: max(.seconds(30), warmUp))
+        verifyFailback(to: preferred, takes: max(.seconds(30), min(warmUp, .seconds(60))))
+        verifyFailback(to: preferred, takes: max(.seconds(40), warmUp))
     }
 
     /// The only machine with the highest priority, if a failure moves the service away and back.
@@ -55,10 +57,10 @@ extension SimulatedOperator {
         guard hasNoViolations,
             let delay = measureFailback(to: preferred, after: failsCheck ? .failsCheck : crash)
         else { return }
-        // With priorities 1, 2 and 3, the service may return in two failbacks, each with its wait.
-        let failbacks = Set(peers.indices.map(settings.priority)).count { $0 > 0 } - 1
+        // With priorities 1, 2 and 3, the service may return by way of the second choice.
+        let detours = Set(peers.indices.map(settings.priority)).count { $0 > 0 } - 2
         // A hand-over takes a moment, and a restarted daemon or standby a few seconds.
-        let allowed = (expected - .seconds(2))...((expected + .seconds(7)) * failbacks)
+        let allowed = (expected - .seconds(2))...(expected + .seconds(7) + .seconds(37) * detours)
         guard !allowed.contains(delay) else { return }
         cluster.reportViolation(
             "the service returns after \(delay.milliseconds) ms instead of \(expected.milliseconds) ms",

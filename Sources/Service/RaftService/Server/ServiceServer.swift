@@ -126,7 +126,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
-        command?.history.failback.recordBadLinks(in: peer.lastTermWithBadLinks, at: step.now)
+        command?.history.failback.observe(peer, at: step.now)
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
@@ -215,7 +215,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             // Count the failure now, because the check may pass again once the address is gone.
             if peer.causeOfStop == .check {
-                command?.history.failback.recordHandOverAfterFailedCheck(at: step.now)
+                command?.history.failback.recordHandOverAfterFailedCheck(in: run.term, at: step.now)
             }
             command?.stopService(&step)
         }
