@@ -54,6 +54,9 @@ package struct ClusterView: Hashable, Sendable {
     /// or recover a cluster without an operator.
     package var mayBootstrap = true
 
+    /// The `preempt` setting in the client's own `cluster.json`, which turns the failback on.
+    package var isPreempting = false
+
     /// The name of the client's cluster file for use in messages, such as `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 
@@ -182,7 +185,8 @@ extension ClusterView {
                 peer: peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
         }
         self.init(
-            cluster: file.cluster, peers: peers, fileName: file.fileName,
+            cluster: file.cluster, peers: peers, isPreempting: file.isPreempting,
+            fileName: file.fileName,
             selectingOptions: file.selectingOptions, script: file.script)
     }
 }

@@ -27,7 +27,8 @@ extension PeerQuery {
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
-            mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName,
+            mayBootstrap: configuration.mayBootstrap, isPreempting: configuration.isPreempting,
+            fileName: configuration.fileName,
             selectingOptions: configuration.selectingOptions, script: configuration.script)
     }
 

@@ -69,9 +69,11 @@ extension Successors {
         /// transfer may take or has all committed entries.
         var isCatchingUp = false
 
-        /// Whether, for the last 30 s, the follower has answered, kept up, been willing to lead,
-        /// and reported neither poor links, a warming service nor a recent failure.
-        var isSteady = false
+        /// The time until the follower has answered, kept up and been willing to lead for 30 s,
+        /// without reporting poor links, a warming service or a recent failure.
+        ///
+        /// The value is `nil` if those 30 s have not begun.
+        var timeUntilSteady: Duration?
 
         // Only a leader that has lost its lease needs the remaining facts.
 
@@ -85,6 +87,7 @@ extension Successors {
         var refusesConnections = false
         var canVote = true
 
+        var isSteady: Bool { timeUntilSteady == .zero }
         var hasWholeLog: Bool { missingEntries == 0 }
         var canReceiveLogInTime: Bool { keepsUp || setsThePace }
         var seemsUp: Bool { wasHeardLately && !refusesConnections }
@@ -163,7 +166,7 @@ extension RaftNode {
             keepsUp: follower.keepsUp(at: referenceTime, timing),
             setsThePace: isSaving == true && follower.match >= commitIndex,
             isCatchingUp: isCatchingUp(follower, at: now),
-            isSteady: follower.steadySince.map { now >= $0 + Self.preemptionDelay } ?? false,
+            timeUntilSteady: follower.steadySince.map { max(now, $0 + Self.preemptionDelay) - now },
             isLinkReportRecent: follower.isLive(at: now - (follower.roundTrip ?? .zero), timing),
             wasHeardLately: follower.lastAnsweredSendTime.map {
                 lastRenewal < $0 + Timing.longestTimeout

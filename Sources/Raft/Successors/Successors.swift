@@ -137,7 +137,7 @@ extension Successors {
             // timeout.
             let hasWaited = own.timeAsLeader >= timing.electionTimeout.upperBound
             return (ranked.first(where: \.hasTrustedLinks) ?? (hasWaited ? ranked.first : nil))?.id
-        case .preemption: return ranked.first(where: mayPreempt)?.id
+        case .preemption: return ranked.first { $0.isSteady && mayPreempt($0) }?.id
         case .failedRun: return fittest(where: isFitter)
         case .failingCheck:
             // A cold peer runs its health check only while it leads. So it gets another try each
@@ -163,10 +163,17 @@ extension Successors {
         }
     }
 
+    /// The followers that `preemption` may choose once they are steady, with the best one first.
+    package var preemptionCandidates: [(id: NodeID, timeUntilSteady: Duration)] {
+        ranked.filter(mayPreempt).compactMap { follower in
+            follower.timeUntilSteady.map { (follower.id, $0) }
+        }
+    }
+
     /// A leader that works gives up its service only for a follower that is certain to do as well.
     private func mayPreempt(_ follower: FollowerFacts) -> Bool {
-        priority(of: follower) > membership.priority(of: own.id) && follower.isSteady
-            && follower.keepsUp && follower.hasTrustedLinks && isReadyEnoughToPreempt(follower)
+        priority(of: follower) > membership.priority(of: own.id) && follower.keepsUp
+            && follower.hasTrustedLinks && isReadyEnoughToPreempt(follower)
     }
 
     /// The follower's service must be ready, unless the leader's own readiness is the default.

@@ -193,15 +193,17 @@ extension CommandTests {
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s").withoutDurations,
                 is: """
-                    raftctl: peer 1 is preferred, so the leadership will move back to peer 1 by \
-                    itself. To prevent that, run: raftctl drain 1 --config demo.json
+                    raftctl: peer 1 is preferred, so the leadership will move there by itself: \
+                    to move it now, run raftctl transfer --to 1 --config demo.json; \
+                    to prevent that, run raftctl drain 1 --config demo.json
                     peer 2 leads term 5; peer 1 handed over in T
                     """)
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s"),
                 is: """
-                    raftctl: peer 1 is preferred, so the leadership will move to peer 1 by \
-                    itself. To prevent that, run: raftctl drain 1 --config demo.json
+                    raftctl: peer 1 is preferred, so the leadership will move there by itself: \
+                    to move it now, run raftctl transfer --to 1 --config demo.json; \
+                    to prevent that, run raftctl drain 1 --config demo.json
                     peer 2 leads term 5 already
                     """)
             verify(

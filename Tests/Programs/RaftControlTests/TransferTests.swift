@@ -88,49 +88,6 @@ struct TransferTests {
     }
 
     @Test(
-        "raftctl transfer warns if a peer with a higher priority will take over the leadership"
-    )
-    func preemption() throws {
-        let json = """
-            {"cluster": "demo", "preempt": true, "peers": [{"id": 1, "address": "db1:7001"},
-            {"id": 2, "address": "db2:7001", "priority": 2}, {"id": 3, "address": "db3:7001"}]}
-            """
-        let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "demo.json")
-        func warning(
-            leader: UInt64 = 1, former: UInt64 = 2, _ change: (inout [StateReport]) -> Void
-        ) throws -> String? {
-            try ClusterView(of: servingView { change(&$0) }.reports, in: file)
-                .preemptionWarning(for: NodeID(leader), formerLeader: NodeID(former))
-        }
-        #expect(
-            try warning { _ in } == "db2 is preferred, so the service will move back to db2 "
-                + "by itself. To prevent that, run: raftctl drain db2")
-        #expect(try warning(former: 3) { _ in }?.contains("will move to db2") == true)
-        #expect(try warning(leader: 2, former: 1) { _ in } == nil)
-        #expect(try warning { $0[1].isDrained = true } == nil)
-        #expect(try warning { $0[1].command?.failing = .check } == nil)
-        #expect(try warning { $0[0].isPaused = true } == nil)
-    }
-
-    @Test("the warning names the peer with the highest priority among those that can take over")
-    func mostPreferredPeer() throws {
-        let json = """
-            {"cluster": "demo", "preempt": true, "peers": [{"id": 1, "address": "db1:7001"},
-            {"id": 2, "address": "db2:7001", "priority": 2},
-            {"id": 3, "address": "db3:7001", "priority": 3}]}
-            """
-        let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "demo.json")
-        func preferred(_ change: (inout [StateReport]) -> Void) throws -> String? {
-            try ClusterView(of: servingView { change(&$0) }.reports, in: file)
-                .preemptionWarning(for: NodeID(1), formerLeader: NodeID(2))
-                .map { String($0.prefix { $0 != "," }) }
-        }
-        verify(try preferred { _ in }, is: "db3 is preferred")
-        verify(try preferred { $0[2].isDrained = true }, is: "db2 is preferred")
-        verify(try preferred { $0[2].command?.failing = .check }, is: "db2 is preferred")
-    }
-
-    @Test(
         "if a peer refuses a request because it came from another machine, the error says where to run the command"
     )
     func refusalMessages() {

@@ -55,6 +55,33 @@ struct FailbackDelayTests {
         #expect(run.cluster.violations == [])
     }
 
+    @Test(
+        "the peers say in every second when the service will return",
+        arguments: [ServiceSetup.address, .unit, .commandWithOnExitExit])
+    func predictions(setup: ServiceSetup) {
+        var run = cluster(setup)
+        for _ in 1...2 {
+            run.cluster.setDefect((setup == .address ? Failure.failedCheck : .crash).defect, at: 0)
+            run.cluster.run(within: 60_000_000) { $0.leader.map { $0 != 0 } ?? false }
+            run.cluster.setDefect(nil, at: 0)
+            run.cluster.run(for: .seconds(6))
+            var predictions: [TrueTime] = []
+            var silentSeconds = 0
+            while run.cluster.leader != 0, predictions.count + silentSeconds < 100 {
+                let waits = run.peers.indices.compactMap {
+                    run.peers[$0].server.peer.stateReport(at: run.cluster.localTime(of: $0))
+                        .failback?.wait
+                }
+                if waits.isEmpty { silentSeconds += 1 }
+                predictions += waits.map { run.now + $0.microseconds }
+                run.cluster.run(for: .seconds(1))
+            }
+            #expect(silentSeconds <= 1)
+            #expect(predictions.allSatisfy { abs($0 - run.now) < 3_000_000 })
+        }
+        #expect(run.cluster.violations == [])
+    }
+
     /// Returns a cluster whose service has just arrived on the preferred peer 1.
     private func cluster(_ setup: ServiceSetup, check: HealthCheckPlan = HealthCheckPlan())
         -> SimulatedOperator

@@ -126,19 +126,23 @@ struct SuccessorTableTests {
             .caretaker, "has waited", own: Own(id: 0, timeAsLeader: .milliseconds(600)),
             isChosen: true),
 
-        Choice(.preemption, "steady", Facts(id: 1, links: .good, isSteady: true), isChosen: true),
-        Choice(.preemption, "not steady", Facts(id: 1, links: .good), isChosen: false),
-        Choice(.preemption, "unchecked links", Facts(id: 1, isSteady: true), isChosen: false),
         Choice(
-            .preemption, "lagging", Facts(id: 1, links: .good, keepsUp: false, isSteady: true),
+            .preemption, "steady", Facts(id: 1, links: .good, timeUntilSteady: .zero),
+            isChosen: true),
+        Choice(.preemption, "not steady", Facts(id: 1, links: .good), isChosen: false),
+        Choice(
+            .preemption, "unchecked links", Facts(id: 1, timeUntilSteady: .zero), isChosen: false),
+        Choice(
+            .preemption, "lagging",
+            Facts(id: 1, links: .good, keepsUp: false, timeUntilSteady: .zero),
             isChosen: false),
         Choice(
             .preemption, "colder than the leader", own: Own(id: 0, fitness: Fitness(.ready)),
-            Facts(id: 1, links: .good, isSteady: true), isChosen: false),
+            Facts(id: 1, links: .good, timeUntilSteady: .zero), isChosen: false),
         Choice(
             .preemption, "the leader's program is missing",
             own: Own(id: 0, fitness: .unableToRunService(.start)),
-            Facts(id: 1, links: .good, isSteady: true), isChosen: true),
+            Facts(id: 1, links: .good, timeUntilSteady: .zero), isChosen: true),
 
         Choice(
             .failedRun, "older failure", own: failing, Facts(id: 1, fitness: failed(in: 4)),
@@ -208,7 +212,7 @@ struct SuccessorTableTests {
 
     @Test("only a higher priority preempts")
     func equalPriority() {
-        let follower = Facts(id: 1, links: .good, isSteady: true)
+        let follower = Facts(id: 1, links: .good, timeUntilSteady: .zero)
         #expect(successors([follower]).choose(for: .preemption) == nil)
     }
 

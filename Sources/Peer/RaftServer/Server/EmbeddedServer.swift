@@ -172,6 +172,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var fitness = serviceHealth.fitness()
         if let attempts {
             fitness.mustNotPreempt = attempts.history.failback.isInForce(on: peer.node, at: now)
+            peer.report(.failbackWait(until: attempts.history.failback.end(on: peer.node)))
             peer.report(.runs(serviceHealth))
         }
         peer.report(.fitness(fitness))

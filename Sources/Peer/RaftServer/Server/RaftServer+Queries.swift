@@ -301,6 +301,7 @@ extension RaftServer {
         report.isDiskHung = diskHealth.isHung
         report.diskFault = diskFault
         report.priority = priority
+        report.failback = expectedFailback(at: now)
         report.version = settings.version
         return report
     }
@@ -324,6 +325,7 @@ extension StateReport {
         {
             $0.hasLostLeader = false
             $0.lostEntry = nil
+            $0.failback = nil
         },
         { $0.command?.unitFailure = nil },
         { $0.command?.unit = nil },

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftWire
 
 // A *failback* is the hand-over from a working leader to a peer with a higher priority. These are
 // all the waits before it.
@@ -44,6 +45,34 @@ extension RaftServer {
     package var awaitsFailback: Bool {
         guard settings.isPreempting, !node.isDrained, let leader = node.leader else { return false }
         return node.membership.priority(of: node.id) > node.membership.priority(of: leader)
+    }
+
+    /// Returns the next failback, or `nil` if this peer cannot tell when it is due.
+    func expectedFailback(at now: Instant) -> ExpectedFailback? {
+        node.isLeader ? failbackExpectedByLeader(at: now) : failbackExpectedByFollower(at: now)
+    }
+
+    private func failbackExpectedByFollower(at now: Instant) -> ExpectedFailback? {
+        guard awaitsFailback, now < work.endOfFailbackWait, !node.hasPoorLinks,
+            fitness.readiness != .warming
+        else { return nil }
+        let wait = work.endOfFailbackWait - now + RaftNode.preemptionDelay
+        return ExpectedFailback(to: node.id, after: wait)
+    }
+
+    private func failbackExpectedByLeader(at now: Instant) -> ExpectedFailback? {
+        guard allowsFailback(at: now) else { return nil }
+        let candidates = node.rankSuccessors(at: now).preemptionCandidates
+        // A candidate has its turn only until a better one becomes steady.
+        let failbacks = candidates.enumerated().compactMap { rank, candidate in
+            let ownWait = max(now, failbackWaits[candidate.id]?.end ?? now) - now
+            let wait = max(candidate.timeUntilSteady, ownWait)
+            let isFirst = candidates[..<rank].allSatisfy { wait < $0.timeUntilSteady }
+            return isFirst ? ExpectedFailback(to: candidate.id, after: wait) : nil
+        }
+        guard let first = failbacks.last, !shouldFinishTrial(before: first.target, at: now)
+        else { return nil }
+        return first
     }
 
     mutating func recordFailback(to peer: NodeID) {

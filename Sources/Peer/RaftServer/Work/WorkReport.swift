@@ -37,6 +37,8 @@ package enum WorkReport: Sendable {
     case interrupted(in: Term)
     /// How well the work would run on this peer.
     case fitness(Fitness)
+    /// When this peer will stop setting `Fitness.mustNotPreempt` for earlier trouble.
+    case failbackWait(until: Instant)
     /// What the runs on this peer have shown, which a caller with work reports in every step.
     case runs(ServiceHealth)
     /// What clients get from the run of this term, for `raftctl history`.
@@ -47,6 +49,7 @@ package enum WorkReport: Sendable {
 package struct ReportedWork: Hashable, Sendable {
     package fileprivate(set) var state = WorkState.ended
     fileprivate(set) var pause = WorkPause.notPaused
+    fileprivate(set) var endOfFailbackWait = Instant.zero
     fileprivate var hasFailedCleanup = false
     fileprivate var interruptedTerm: Term?
 
@@ -79,6 +82,7 @@ extension RaftServer {
         case .leaseInUse(let end): reportedLeaseEnd = max(reportedLeaseEnd, end)
         case .interrupted(let term): work.interruptedTerm = term
         case .fitness(let fitness): node.report(.fitness(fitness))
+        case .failbackWait(let end): work.endOfFailbackWait = end
         case .runs(let health): recordRuns(of: health)
         case .run(let availability, let term, let now): recordRun(availability, in: term, at: now)
         }

@@ -233,6 +233,11 @@ package struct StateReport: Hashable, Sendable {
     /// It is `nil` if no peer has a configured priority, or if the peer runs an earlier release.
     package var priority: Int?
 
+    /// The next failback, if this peer knows when it is due.
+    ///
+    /// It is also `nil` if the peer runs an earlier release, or if the reply had no room for it.
+    package var failback: ExpectedFailback?
+
     /// The release of the peer's program.
     ///
     /// It is `nil` if the peer runs release 0.1.0, or if the reply had no room for it.
@@ -352,6 +357,8 @@ extension StateReport: ReplyBody {
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
+        failback =
+            try fields.contains("failback") ? ExpectedFailback(fields.object("failback")) : nil
         serviceDigest = try fields.textIfPresent("svc")
         hasFailedHook = try fields.flagIfPresent("hookFailed")
         isShortened = try fields.flagIfPresent("shortened")
@@ -405,6 +412,7 @@ extension StateReport: ReplyBody {
         if let command { try fields.write(command, "command") }
         if let store { try fields.write(store, "store") }
         if let catchUp { try fields.write(catchUp, "catchUp") }
+        if let failback { try fields.write(failback, "failback") }
         fields.writeIfPresent(serviceDigest, "svc")
         fields.writeIfSet(hasFailedHook, "hookFailed")
         fields.writeIfSet(isShortened, "shortened")

@@ -50,7 +50,7 @@ extension Command {
         }
         guard old.leader != target else {
             try context.printLeader(old, client, as: "\(old) already")
-            context.warnIfLeaderWillBePreempted(old.leader, formerLeader: old.leader, client)
+            context.warnIfLeaderWillBePreempted(old.leader, client)
             return .done
         }
         if target == nil, view.serviceName != nil { try context.requireAbleSuccessor(client) }
@@ -71,7 +71,7 @@ extension Command {
         let leader = view.machines.describe(new)
         let former = view.machines.namesJoinedByAnd([old.leader])
         try context.printLeader(new, client, as: "\(leader); \(former) handed over in \(duration)")
-        context.warnIfLeaderWillBePreempted(new.leader, formerLeader: old.leader, client)
+        context.warnIfLeaderWillBePreempted(new.leader, client)
         return .done
     }
 }
@@ -105,17 +105,15 @@ extension CommandContext {
     }
 
     /// Prints a warning if a peer with a higher priority will take over from the new leader.
-    fileprivate func warnIfLeaderWillBePreempted(
-        _ leader: NodeID, formerLeader former: NodeID, _ client: ClusterClient
-    ) {
+    fileprivate func warnIfLeaderWillBePreempted(_ leader: NodeID, _ client: ClusterClient) {
         let file = client.configuration
         guard !isJSON, file.isPreempting, let priority = file.peer(leader)?.priority,
             file.peers.contains(where: { $0.priority > priority }),
             let view = try? client.fetchClusterView(
                 until: .now + .milliseconds(500), isEnough: \.isComplete),
-            let warning = view.preemptionWarning(for: leader, formerLeader: former)
+            let finding = view.failbackFinding(from: leader)
         else { return }
-        console.printNotice(warning)
+        console.printNotice(view.verdict.text(of: finding))
     }
 
     /// Asks the leader to hand over, and waits for a leader in a later term.
@@ -169,33 +167,6 @@ extension CommandContext {
             Poll.sleep(for: min(.milliseconds(50), timeout / 10))
             context = withDefaultTimeout(timeout)
         }
-    }
-}
-
-extension ClusterView {
-    /// Returns a warning if a peer with a higher priority will take over from `leader`, and `nil`
-    /// otherwise.
-    ///
-    /// That happens only in a cluster that has `preempt` turned on. The warning gives no time,
-    /// because the peers do not report the delay that earlier failures have added.
-    func preemptionWarning(for leader: NodeID, formerLeader former: NodeID) -> String? {
-        guard let current = peers.first(where: { $0.id == leader }) else { return nil }
-        let candidates = peers.filter { candidate in
-            guard let report = candidate.report, !report.isDrained else { return false }
-            // If the service has failed while running on a peer, that only delays the takeover. Any
-            // other failure prevents it.
-            let canTakeOver = report.command?.health.blocker == nil
-            return candidate.peer.priority > current.peer.priority && canTakeOver
-        }
-        guard current.report?.isPaused != true,
-            let preferred = candidates.max(by: { $0.peer.priority < $1.peer.priority })
-        else { return nil }
-        let name = machines.namesJoinedByAnd([preferred.id])
-        let subject = current.report?.command == nil ? "the leadership" : setup.subject
-        let direction = preferred.id == former ? "back to" : "to"
-        return "\(name) is preferred, so \(subject) will move \(direction) \(name) by itself. "
-            + "To prevent that, run: "
-            + text(of: .raftctl("drain", machines.argument(for: preferred.id)))
     }
 }
 

@@ -51,12 +51,13 @@ extension ClusterView {
     /// only real changes.
     ///
     /// It omits the election timers, the connectivity checks in progress, how long the service has
-    /// been in its state, and the time until its next start.
+    /// been in its state, and the times until its next start and the next failback.
     var withoutTimers: ClusterView {
         withModifiedReports {
             $0.command?.timeInState = .zero
             $0.command?.timeUntilRestart = nil
             $0.electionTimer = nil
+            $0.failback = nil
             $0.membersBeingProbed = []
         }
     }

@@ -26,6 +26,11 @@ extension LeaderCommand {
         return fitness
     }
 
+    /// Returns when this peer's earlier trouble will no longer hold back a failback to it.
+    func endOfFailbackWait(on node: RaftNode) -> Instant {
+        max(history.failback.end(on: node), nextSocketResignation)
+    }
+
     /// Whether the service has failed on this peer, and has not been proven here since.
     var hasFailure: Bool { history.health.failure != nil }
 

@@ -127,6 +127,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
         peer.planStep(&step.peer)
         command?.history.failback.observe(peer, at: step.now)
+        peer.report(.failbackWait(until: command?.endOfFailbackWait(on: peer.node) ?? .zero))
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)

@@ -22,7 +22,8 @@ extension Finding.Code: CaseIterable {
         .failedBefore, .failedAsLeader, .mayNotStart, .hookFailed, .unchecked, .interrupted,
         .successorsDrained, .drained, .noSpare, .storeFilling, .sharedHost,
         // Advice
-        .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape,
+        .failbackDue, .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys,
+        .mayEscape,
         .unsignedWithoutKeys, .evenNumber, .singlePeer,
     ]
 }

@@ -12,7 +12,7 @@ extension Finding.Code {
         return $0.detail.isEmpty
             ? Sentence(
                 "no other peer can \($0.setup.take), because \(failure) on \($0.names)\($0.lastFailures)",
-                remedy: $0.fixAndRehearse)
+                remedy: $0.fixAndTry)
             : Sentence(
                 "no other peer can \($0.setup.take) (\($0.detail))", remedy: $0.fixAndTransfer)
     }
@@ -32,7 +32,7 @@ extension Finding.Code {
     package static let failedBefore = Finding.Code(
         "failedBefore", .warning, causes: [.onSamePeers(.noSuccessor)], label: .failure("failed")
     ) {
-        Sentence($0.earlierFailure + $0.lastFailures, remedy: $0.fixAndRehearse)
+        Sentence($0.earlierFailure + $0.lastFailures, remedy: $0.fixAndTry)
     }
 
     /// A follower lacks something that a unit needs, but the start might still provide it.
@@ -58,6 +58,24 @@ extension Finding.Code {
         Sentence(
             "the health check failed on \($0.names) while the address was there, so the failback waits longer after each failure",
             remedy: "\($0.seeLog), fix the error, and then skip the wait with \($0.transfer)")
+    }
+
+    /// The leader will hand over to a peer with a higher priority.
+    ///
+    /// The detail is the remaining wait, or is empty if that is not known.
+    package static let failbackDue = Finding.Code(
+        "failbackDue", .advice, causes: [.onSamePeers(.systemdSilent)]
+    ) {
+        let subject = $0.view.serviceName == nil ? "the leadership" : $0.setup.subject
+        let move = "\($0.names) is preferred, so \(subject) will move there"
+        let prevention: Remedy = "to prevent that, run \(.raftctl("drain", $0.firstMachine))"
+        // A transfer would stop a working service for one that cannot serve yet.
+        guard $0.command?.health.readiness != .warming else {
+            return Sentence("\(move) once it is ready", remedy: prevention)
+        }
+        return Sentence(
+            $0.detail.isEmpty ? "\(move) by itself" : "\(move) in about \($0.detail)",
+            remedy: "to move it now, run \($0.transfer); \(prevention)")
     }
 
     /// The service fails on the leader, and a follower that might work has poor links.
@@ -114,9 +132,9 @@ extension Wording {
     /// The command that moves the service to the finding's first peer.
     ///
     /// Without `--to`, a transfer would choose a machine on which the service has not failed.
-    fileprivate var transfer: AdvisedCommand {
-        .raftctl("transfer", "--to", peers.first.map(view.machines.argument) ?? "MACHINE")
-    }
+    fileprivate var transfer: AdvisedCommand { .raftctl("transfer", "--to", firstMachine) }
+
+    fileprivate var firstMachine: String { peers.first.map(view.machines.argument) ?? "MACHINE" }
 
     static let guardWasKilled = "raftd's guard process was killed"
 
@@ -141,11 +159,23 @@ extension Wording {
         return "no other machine can take over, because \(failure) on \(names) when \(time) there"
     }
 
-    fileprivate var fixAndRehearse: Remedy {
-        let rehearse = AdvisedCommand.raftctl(["rehearse"] + peers.map(view.machines.argument))
-        if haveLostGuards { return "\(findGuardKiller), and then run \(rehearse)" }
+    /// The advice to repair the finding's machines, and to run the service on each of them.
+    ///
+    /// A preferred machine gets a transfer. A rehearsal would move the service back to the leader,
+    /// and the failback would then interrupt the clients a third time.
+    fileprivate var fixAndTry: Remedy {
+        let preferredPeers = view.leaderReport.map { view.peersPreferred(to: $0.id) } ?? []
+        let preferred = preferredPeers.map(\.id).first(where: peers.contains)
+        let others = peers.filter { $0 != preferred }.map(view.machines.argument)
+        var commands: [AdvisedCommand] = others.isEmpty ? [] : [.raftctl(["rehearse"] + others)]
+        if let preferred {
+            commands.append(.raftctl("transfer", "--to", view.machines.argument(for: preferred)))
+        }
+        if haveLostGuards { return "\(findGuardKiller), and then run \(commands)" }
+        // A transfer does not wait to see whether the service works, so it is no test.
+        let purpose = preferred == nil ? "test the fix" : "try it there again"
         return addingCheckTimeoutAdvice(
-            to: "\(seeLog), fix the error, and then test the fix with \(rehearse)")
+            to: "\(seeLog), fix the error, and then \(purpose) with \(commands)")
     }
 
     /// The advice for a machine that is known to be unable to start the service, which a rehearsal
