@@ -156,7 +156,10 @@ extension Follower {
     /// The followers' last heartbeats are up to half a period apart. If each counted from its own,
     /// that difference would decide the election, and not the order of the slots. But they all send
     /// their first probe together, because the first to miss a heartbeat tells the others. So each
-    /// counts from the last heartbeat of that follower, unless it was too busy to probe in time.
+    /// counts from the last heartbeat of that follower.
+    ///
+    /// Suppose that peer 2 last hears the leader at 0 ms, and peer 3 at 51 ms. Both probe at 110 ms,
+    /// and count from 0 ms. If a stall delays the probe of peer 3, it counts from 101 ms at the latest.
     mutating func beginSilence(at now: Instant, after lastContact: Instant, _ timing: Timing) {
         let elapsed = timing.heartbeatPeriod + FailureDetector.minHeartbeatTolerance
         endOfToleratedSilence = min(

@@ -73,9 +73,9 @@ extension RaftNode {
     /// Sends the next probe to a leader whose heartbeat is late, or suspects the leader if several
     /// probes have gone unanswered.
     ///
-    /// The follower does not suspect the leader until the silence has lasted for
-    /// `Timing.toleratedSilence`. In the meantime, it keeps probing at a slow rate, because a reply
-    /// or a refused connection would settle the question early.
+    /// The follower does not suspect the leader before `endOfToleratedSilence`. In the meantime, it
+    /// keeps probing at a slow rate, because a reply or a refused connection would settle the
+    /// question early.
     mutating func probeLeader(_ step: inout Step) {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact

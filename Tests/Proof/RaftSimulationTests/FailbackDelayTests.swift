@@ -76,7 +76,7 @@ struct FailbackDelayTests {
                 predictions += waits.map { run.now + $0.microseconds }
                 run.cluster.run(for: .seconds(1))
             }
-            #expect(silentSeconds <= 1)
+            #expect(silentSeconds <= 1 && !predictions.isEmpty)
             #expect(predictions.allSatisfy { abs($0 - run.now) < 3_000_000 })
         }
         #expect(run.cluster.violations == [])

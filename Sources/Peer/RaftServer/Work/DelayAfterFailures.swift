@@ -12,7 +12,7 @@ internal import Raft
 /// the preferred one. The delay then just doubles.
 ///
 /// The preferred peer keeps this value in its `PreferredPeerFailbackWait`. If it would forget the
-/// value, its leader keeps one in a `LeaderFailbackWait`.
+/// value, each other peer keeps one in a `LeaderFailbackWait`.
 struct DelayAfterFailures: Hashable, Sendable {
     private static let longestQuickRetry = Duration.seconds(40)
     private static let longWaitRange = Duration.seconds(15 * 60)...Duration.seconds(4 * 3_600)

@@ -11,7 +11,7 @@ internal import RaftWire
 //    - while its machine boots (`ServiceServer`);
 //    - while its disk is full (`RaftServer+Sending.swift`).
 //
-// 2. The leader's node then waits for 30 s (`Successors.mayPreempt`), so a delay of 10 s keeps the
+// 2. The leader's node then waits for 30 s (`FollowerFacts.isSteady`), so a delay of 10 s keeps the
 //    service away for 40 s. The 30 s begin again whenever the preferred peer is silent, drained,
 //    behind, warming up or failing its check, or has poor links.
 //

@@ -122,7 +122,7 @@ extension SimulatedOperator {
         }
     }
 
-    /// Waits for as many rounds of late replies as a leader may treat as an accident.
+    /// Waits until a leader has had enough slow replies to warn about the peer.
     private mutating func awaitWarningAboutDistantPeer(latency: Int64) {
         cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRoundsBeforeWarning)
     }

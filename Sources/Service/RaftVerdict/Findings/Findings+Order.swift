@@ -23,7 +23,6 @@ extension Finding.Code: CaseIterable {
         .successorsDrained, .drained, .noSpare, .storeFilling, .sharedHost,
         // Advice
         .failbackDue, .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys,
-        .mayEscape,
-        .unsignedWithoutKeys, .evenNumber, .singlePeer,
+        .mayEscape, .unsignedWithoutKeys, .evenNumber, .singlePeer,
     ]
 }
