@@ -53,7 +53,12 @@ extension RealProcesses {
             "many elections: seven peers have a leader whenever a random three of them are cut off",
             arguments: rounds)
         func manyElections(round: Int) throws {
-            let cluster = try startedCluster(7, proxied: true)
+            // With the usual timing, seven unoptimized peers and their proxy need a third of a
+            // core. On a busy machine they get less, and no election would end in time.
+            let timing = Timing(
+                heartbeatInterval: .milliseconds(300),
+                electionTimeout: .milliseconds(1_000) ... .milliseconds(2_000))
+            let cluster = try startedCluster(7, proxied: true, timing: timing)
             let proxy = try #require(cluster.proxy)
             try cluster.waitForLeader()
             for _ in 1...10 {
