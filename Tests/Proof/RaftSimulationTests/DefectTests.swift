@@ -111,7 +111,7 @@ struct DefectTests {
     }
 
     @Test(
-        "failback to a broken machine does not keep the service from a working one",
+        "failback to a broken machine does not keep the service from a working one", .long,
         arguments: [(6, 28_200_037, false), (7, 28_030_169, true)] as [(Int, UInt64, Bool)])
     func brokenPreferredMachine(peers: Int, seed: UInt64, hasResources: Bool) {
         var simulation = Simulation(defectsAmong: peers, seed: seed, hasResources: hasResources)

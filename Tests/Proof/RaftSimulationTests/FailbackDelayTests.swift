@@ -33,7 +33,7 @@ struct FailbackDelayTests {
         (.commandWithOnExitExit, .failedCheck, [30, 40, 50, 70, 30, 40]),
     ]
 
-    @Test("each setup and kind of failure has the delays of the table", arguments: table)
+    @Test("each setup and kind of failure has the delays of the table", .long, arguments: table)
     func delays(setup: ServiceSetup, failure: Failure, expected: [Int]) {
         var run = cluster(setup)
         var delays: [Int] = []
