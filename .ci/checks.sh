@@ -74,7 +74,7 @@ version() {
     grep -qF "raft ($version) " .packaging/changelog || fail "version $version is not in .packaging/changelog"
 }
 
-# Fails if a test script, or a module with planted bugs, has no line in the table.
+# Fails if a test script, or a module with planted bugs, has no line in the table, or if a list of modules is stale.
 complete_table() {
     local file module
     for file in $(git grep --untracked -l '^#!' -- 'Tests/*.py'); do
@@ -83,6 +83,9 @@ complete_table() {
     for file in Tests/Proof/Mutants/*.txt; do
         module=$(basename -- "$file" .txt)
         grep -q "^bugs-$module " .ci/steps || fail "the step bugs-$module has no line in .ci/steps"
+    done
+    for module in ${units//|/ } ${simulations//|/ }; do
+        compgen -G "Tests/*/${module}Tests" >/dev/null || fail ".ci/checks.sh names ${module}Tests, which is not in Tests"
     done
 }
 
@@ -98,11 +101,11 @@ build() {
 
 # Package.swift has the Swift flags for a quick debug build. The C code hashes and copies all large values, and is quick
 # to optimize.
-quick=(-debug-info-format none -Xcc -O2)
+build_flags=(-debug-info-format none -Xcc -O2)
 
 graphs=$PWD/.build-docc/graphs
 strict=(--scratch-path .build-docc --explicit-target-dependency-import-check error
-    "${quick[@]}" -Xswiftc -warnings-as-errors
+    "${build_flags[@]}" -Xswiftc -warnings-as-errors
     -Xswiftc -emit-symbol-graph -Xswiftc -emit-symbol-graph-dir -Xswiftc "$graphs"
     -Xswiftc -symbol-graph-minimum-access-level -Xswiftc package)
 
@@ -177,17 +180,29 @@ readme_command() {
     RAFT_OPTIMIZE=1 run_tests bash -c "$1 \"\$@\"" bash "${strict[@]}" "${@:2}"
 }
 
-# The long tests of these modules read no clock, and would keep the others from their threads for minutes.
-computing='^(RaftElection|RaftLeadership|RaftLog|RaftSimulation|RaftExploration|Members)Tests\.'
+# The tests of these modules read no clock, so they may run whenever a processor is idle. They would keep the tests with
+# a clock from their threads, the simulations for minutes. .github/workflows/release.yml uses `clockless` too.
+units='RaftElection|RaftLeadership|RaftLog|RaftJSON|RaftCommandLine|RaftHTTP|RaftMembers|RaftWire|RaftServer|RaftGuard'
+units+='|RaftStore|RaftService|RaftStoreHTTP|RaftStoreClient|RaftVerdict'
+simulations='RaftSimulation|RaftExploration|Members'
+clockless="^($units|$simulations)Tests\."
 
-# Starts the test program directly. `swift test` locks the build for as long as it runs, so this step and the next
+# Starts the test program directly. `swift test` locks the build for as long as it runs, so the steps that use the build
 # would wait for each other.
-computing_tests() {
-    RAFT_LONG_TESTS=1 run_tests .build-docc/debug/raftPackageTests.xctest --testing-library swift-testing \
-        --filter "$computing"
-}
+test_program() { run_tests .build-docc/debug/raftPackageTests.xctest --testing-library swift-testing "$@"; }
 
-clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip-build --skip "$computing"; }
+unit_tests() { RAFT_LONG_TESTS=1 test_program --filter "^($units)Tests\."; }
+
+computing_tests() { RAFT_LONG_TESTS=1 test_program --filter "^($simulations)Tests\."; }
+
+clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip-build --skip "$clockless"; }
+
+# Runs the tests that are not marked .long. This must work without root, so a test that lacks a program or a right
+# is only noted for the report.
+quick_tests() {
+    RAFT_LONG_TESTS=0 test_program "$@" | grep -avE 'skipped: "(takes long;|needs )'
+    sed -nE 's/.*skipped: "(needs .*)"$/\1/p' "$state/$step.output" >>"$state/left-out"
+}
 
 # Checks that tests are skipped, and do not fail, if root has only the capabilities of a default Docker container.
 # The step clock-tests runs the same tests with all rights.
@@ -209,7 +224,7 @@ core_tests() {
     [[ $ending == *' failovers after kill -9: the slowest took '* ]] || fail "the output does not end with the failovers"
 }
 
-sanitized=(--sanitize=thread --scratch-path .build-tsan "${quick[@]}")
+sanitized=(--sanitize=thread --scratch-path .build-tsan "${build_flags[@]}")
 
 # Only these modules have signal handlers, threads or child processes.
 threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
@@ -317,8 +332,12 @@ daemons() {
 }
 
 leftovers() {
-    local left
+    local left failed
     left=$(comm -13 "$state/daemons" <(daemons))
-    [[ -z $left ]] || fail "$(printf 'these raftd are left:\n%s' \
-        "$(xargs ps -o pid,ppid,etime,args -p <<<"$left")")"
+    if [[ -z $left ]]; then return; fi
+    printf 'These raftd are left:\n'
+    xargs ps -o pid,ppid,etime,args -p <<<"$left"
+    failed=$(find "$state" -name '*.failed' -exec basename --suffix .failed -- {} + | paste -sd ' ')
+    if [[ -n $failed ]]; then printf 'A step that has failed may have left them, so begin with: %s\n' "$failed"; fi
+    return 1
 }

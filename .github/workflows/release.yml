@@ -31,11 +31,12 @@ jobs:
         env:
           RAFT_LONG_TESTS: 1
           RAFT_OPTIMIZE: 1
-          # As in .ci/run, these tests run apart, because they would keep the others from their threads.
-          COMPUTING: '^(Raft|RaftSimulation|RaftExploration|Members)Tests\.'
+        shell: bash
+        # As in .ci/run, the tests that only compute run apart from those with a clock.
         run: |
-          swift test --skip "$COMPUTING"
-          swift test --skip-build --filter "$COMPUTING"
+          source .ci/checks.sh
+          swift test --skip "$clockless"
+          swift test --skip-build --filter "$clockless"
           swift test list --skip-build | .ci/check-test-list
       - run: ./run-cluster.sh package
       - name: Check that the tag is the version of the programs

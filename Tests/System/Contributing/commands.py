@@ -10,9 +10,12 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
+import time
+from contextlib import contextmanager
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
@@ -20,14 +23,18 @@ sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 from cluster import check
 
-TABLE = """\
-lint   first    -      echo ran lint
-build  idle-1   -      echo ran build
-one    clock-1  build  echo ran one
-two    clock-2  build  {two}
-end    last     -      echo ran end
-rare   weekly   build  echo ran rare
-"""
+# The lane and the needs of each step. Unless a test gives it another command, a step prints "ran" and its name.
+TABLE = {
+    "lint": "first -",
+    "build": "idle-1 -",
+    "one": "clock-1 build",
+    "two": "clock-2 build",
+    "three": "clock-1 two",
+    "four": "clock-2 -",
+    "short": "quick-1 build",
+    "end": "last -",
+    "rare": "weekly build",
+}
 
 
 def run(*words, directory=TOP, **variables):
@@ -36,18 +43,33 @@ def run(*words, directory=TOP, **variables):
                           timeout=600, check=False)
 
 
-def ci(*words, two="echo ran two"):
-    """Runs .ci/run with the small table. Returns its result, and the steps that have run, in their order."""
+@contextmanager
+def copy_of_ci(table=TABLE, **commands):
     with tempfile.TemporaryDirectory() as directory:
         shutil.copytree(TOP / ".ci", f"{directory}/.ci")
-        Path(directory, ".ci/steps").write_text(TABLE.format(two=two), encoding="utf-8")
+        rows = [f"{name} {row} {commands.get(name, f'echo ran {name}')}\n" for name, row in table.items()]
+        Path(directory, ".ci/steps").write_text("".join(rows), encoding="utf-8")
+        yield directory
+
+
+def steps_in(output):
+    return re.findall(r"^ran (\w+)$", output, re.MULTILINE)
+
+
+def ci(*words, **changes):
+    """Runs .ci/run with the small table. Returns its result, and the steps that have run, in their order."""
+    with copy_of_ci(**changes) as directory:
         done = run(".ci/run", *words, directory=directory)
-    return done, re.findall(r"^ran (\w+)$", done.stdout, re.MULTILINE)
+    return done, steps_in(done.stdout)
+
+
+def failures_and_last_line(output):
+    return re.findall(r'^FAILED in step "(\w+)"', output, re.MULTILINE), output.splitlines()[-1]
 
 
 def the_list_has_one_name_on_each_line():
     done, _ = ci("--list")
-    check((done.returncode, done.stdout) == (0, "lint\nbuild\none\ntwo\nend\nrare\n"), done)
+    check((done.returncode, done.stdout) == (0, "\n".join(TABLE) + "\n"), done)
 
 
 def named_steps_run_after_what_they_need():
@@ -61,18 +83,75 @@ def an_unknown_name_runs_nothing():
         check((done.returncode, steps) == (64, []) and f'no step "{name}"' in done.stderr, done)
 
 
-def a_plain_run_has_everything_but_the_weekly_steps():
+def a_plain_run_has_everything_but_the_quick_and_weekly_steps():
     done, steps = ci()
-    check(done.returncode == 0 and sorted(steps) == ["build", "end", "lint", "one", "two"], done)
+    check(done.returncode == 0 and sorted(steps) == ["build", "end", "four", "lint", "one", "three", "two"], done)
     check((steps[0], steps[-1]) == ("lint", "end"), steps)
 
 
-def a_failure_or_a_skipped_test_stops_the_run_and_is_named():
+def quick_has_the_first_lane_and_its_own_steps():
+    done, steps = ci("quick")
+    check((done.returncode, steps) == (0, ["lint", "build", "short"]), done)
+
+
+def a_failure_or_a_skipped_test_holds_back_only_the_steps_that_need_it():
     for command in ("false", "false; true", "false | cat", "echo skipped: no root"):
-        for words in ((), ("two", "end")):
+        for words in ((), ("three", "four", "end")):
             done, steps = ci(*words, two=command)
-            check(done.returncode == 1 and "end" not in steps, done)
-            check('FAILED in step "two"' in done.stdout.splitlines()[-1], done)
+            check(done.returncode == 1 and "three" not in steps and {"four", "end"} <= set(steps), done)
+            check(failures_and_last_line(done.stdout) == (["two"], ".ci/run two three"), done)
+
+
+def one_run_names_the_failures_of_all_lanes():
+    done, _ = ci(lint="false", one="echo the cause; false", four="false", end="false")
+    failed = ["lint", "one", "four", "end"]
+    check(done.returncode == 1 and failures_and_last_line(done.stdout) == (failed, ".ci/run lint one four end"), done)
+    check("The end of .build/ci/one.log:\nthe cause\n" in done.stdout, done)
+
+
+def a_step_is_not_run_if_a_need_of_its_need_has_failed():
+    done, steps = ci(build="false")
+    check((done.returncode, steps) == (1, ["lint", "four", "end"]), done)
+    check("Not run: one two three\n" in done.stdout, done)
+    check(failures_and_last_line(done.stdout) == (["build"], ".ci/run build one two three"), done)
+
+
+def a_process_that_a_step_leaves_behind_does_not_hold_up_the_run():
+    with copy_of_ci(two="tail -f /dev/null & echo $! >pid; false") as directory:
+        try:
+            done = run(".ci/run", directory=directory)
+        finally:
+            os.kill(int(Path(directory, "pid").read_text()), signal.SIGKILL)
+    check(failures_and_last_line(done.stdout) == (["two"], ".ci/run two three"), done)
+
+
+def a_table_that_could_lose_a_step_or_wait_for_ever_is_refused():
+    for row in ("clock-1 end", "clock-1 rare", "clock-1 missing", "clock-3 -", "last - false\nextra last -",
+                "last -\nother last -"):
+        done, steps = ci(table=TABLE | {"extra": row})
+        check((done.returncode, steps) == (1, []) and "in .ci/steps, extra" in done.stderr, done)
+
+
+def the_ten_longest_steps_are_listed():
+    done, _ = ci(table=TABLE | {f"more{number}": "last -" for number in range(5)}, four="sleep 3")
+    listed = re.findall(r"^ +\d+ s  (\w+)$", done.stdout, re.MULTILINE)
+    check(len(listed) == 10 and "four" in listed, done)
+
+
+def ctrl_c_stops_every_lane():
+    # Like swift test, this step answers the signal with a plain failure.
+    stubborn = """bash -c 'trap "exit 1" INT; touch {}; while :; do sleep 0.1; done'"""
+    for words, busy in (((), ("one", "two")), (("one", "four", "end"), ("one",))):
+        with copy_of_ci(one=stubborn.format("one"), two=stubborn.format("two")) as directory:
+            process = subprocess.Popen([".ci/run", *words], cwd=directory, text=True, stdout=subprocess.PIPE,
+                                       start_new_session=True)
+            while process.poll() is None and not all(Path(directory, name).exists() for name in busy):
+                time.sleep(0.1)
+            os.killpg(process.pid, signal.SIGINT)
+            output = process.communicate(timeout=60)[0]
+        check(process.returncode == 130 and not {"three", "four", "end"} & set(steps_in(output)), output)
+        rest = ".ci/run one four end" if words else ".ci/run one two three four end"
+        check(failures_and_last_line(output) == ([], rest), output)
 
 
 def steps_can_be_interrupted():
@@ -123,8 +202,13 @@ def a_misspelt_module_is_refused_with_the_valid_names():
 
 def main():
     for test in (the_list_has_one_name_on_each_line, named_steps_run_after_what_they_need,
-                 an_unknown_name_runs_nothing, a_plain_run_has_everything_but_the_weekly_steps,
-                 a_failure_or_a_skipped_test_stops_the_run_and_is_named, steps_can_be_interrupted,
+                 an_unknown_name_runs_nothing, a_plain_run_has_everything_but_the_quick_and_weekly_steps,
+                 quick_has_the_first_lane_and_its_own_steps,
+                 a_failure_or_a_skipped_test_holds_back_only_the_steps_that_need_it,
+                 one_run_names_the_failures_of_all_lanes, a_step_is_not_run_if_a_need_of_its_need_has_failed,
+                 a_process_that_a_step_leaves_behind_does_not_hold_up_the_run,
+                 a_table_that_could_lose_a_step_or_wait_for_ever_is_refused, the_ten_longest_steps_are_listed,
+                 ctrl_c_stops_every_lane, steps_can_be_interrupted,
                  zero_turns_the_long_tests_off, raft_only_takes_modules_and_tests_without_a_module,
                  raft_only_takes_all_tests_of_the_algorithm, a_plain_swift_test_needs_no_symbolic_link,
                  a_misspelt_module_is_refused_with_the_valid_names):
