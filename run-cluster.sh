@@ -85,6 +85,7 @@ start_cluster() {
     read_checksum
     build
     lock
+    # The build holds no lock, so another run may have started a cluster in the meantime.
     fail_if_running
     trap clean_up EXIT
     trap 'exit 130' INT
@@ -140,7 +141,7 @@ start_peers() {
 
 status() {
     local id
-    require_cluster
+    load_cluster
     require_raftctl
     for id in $(frozen_ids); do
         print_line "${dim}Peer $id is frozen; $script thaw $id lets it continue.$reset" >&2
@@ -225,10 +226,11 @@ restart() {
 prepare_change() {
     require_own_peers
     require_own_files "$run_dir"
-    require_cluster
+    load_cluster
     build
     lock
-    require_cluster
+    # The build holds no lock, so another run may have changed or stopped the cluster in the meantime.
+    load_cluster
 }
 
 # Stop ------------------------------------------------------------------------------------------

@@ -60,7 +60,7 @@ save_settings() {
 
 # Loads the settings of the cluster that was started and has not been stopped, and sets `ids` to its
 # members. Exits if there is no such cluster. This needs neither raftctl nor cluster.json.
-require_cluster() {
+load_cluster() {
     local settings
     if [[ ! -r $run_dir/running.json || ! -r $run_dir/settings ]]; then
         [[ -n $(running_ids) ]] || fail 1 "no cluster is running; $script starts one"

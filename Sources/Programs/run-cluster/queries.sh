@@ -62,7 +62,7 @@ require_process() {
 
 # Sets `peer` and `pid` to those of the running peer that `$1` names.
 require_running_peer() {
-    require_cluster
+    load_cluster
     require_peer "$1"
     require_process
 }
