@@ -179,27 +179,33 @@ struct MembersTests {
                 waiting: the cluster is fixed: db3 does not answer, or runs an earlier version
                 check that raftd runs on db3, and that the firewall lets UDP port 7003 pass
                 """)
-        var lonely = follower(2, of: 1)
+        let lonely = follower(2, of: 1)
         verify(
             try Replies(answering: [2], states: [lonely]).status().waitingFor,
-            are: "there is a leader, but too few members answer this machine")
-        lonely.silentMembers = [NodeID(1)]
-        verify(
-            try Replies(answering: [2], states: [lonely]).status().waitingFor,
-            are: """
-                a majority of the members does not answer; start them, or see raftctl recover \
-                if they are gone for good; but if db2 was removed or replaced earlier, a recovery \
-                can run the service twice
-                """)
-        var refusing = follower(1, of: nil)
+            are: "db1 still leads, but too few members answer this machine")
+    }
+
+    @Test("raftctl members believes in no leader that raftctl state does not name")
+    func withoutLeader() throws {
+        var unheard = follower(2, of: 1)
+        unheard.silentMembers = [NodeID(1)]
+        var lost = follower(2, of: 1)
+        lost.hasLostLeader = true
+        var withoutLease = leader(2)
+        withoutLease.holdsLease = false
+        for state in [unheard, lost, withoutLease, follower(2, of: nil)] {
+            verify(
+                try Replies(answering: [2], states: [state]).status().waitingFor,
+                are: """
+                    a majority of the members does not answer; start them, or see raftctl recover \
+                    if they are gone for good; but if db2 was removed or replaced earlier, a recovery \
+                    can run the service twice
+                    """)
+        }
         let refusal = ChangeBlocker("peer 1 has refused its new file")
         verify(
-            try Replies(answering: [1], leaderSays: refusal, states: [refusing]).status()
-                .waitingFor,
-            are: "db1 has refused its new file")
-        refusing.reloadError = "bad"
-        verify(
-            try Replies(answering: [1], leaderSays: refusal, states: [refusing]).status()
+            try Replies(answering: [1], leaderSays: refusal, states: [follower(1, of: nil)])
+                .status()
                 .waitingFor,
             are: """
                 db1 has refused its new file

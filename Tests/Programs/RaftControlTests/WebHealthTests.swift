@@ -75,6 +75,16 @@ struct WebHealthTests {
         #expect(harness.status(number) == 503)
     }
 
+    @Test("/health returns 503 if the local peer's leader has stepped down, but still answers")
+    func lostLeader() throws {
+        var harness = try WebHarness()
+        var peer = follower(1, of: 3)
+        peer.hasLostLeader = true
+        let number = harness.request("/health")
+        harness.handler.answerHealthChecks(from: answeredQuery([peer, nil, nil]), at: instant(0))
+        #expect(harness.status(number) == 503)
+    }
+
     @Test(
         "/ready returns 200 only if the local peer follows the leader, may vote, and has every committed entry"
     )

@@ -66,6 +66,12 @@ struct FirewallAdviceTests {
                 ": bring back peer 2 or peer 3"))
     }
 
+    @Test("a peer is not said to lead because a follower that has given up on it still hears it")
+    func formerLeader() throws {
+        let view = try view(hiding: [1, 3]).withModifiedReports { $0.hasLostLeader = true }
+        #expect(!view.verdict.description.contains("still leads"))
+    }
+
     @Test("raftctl recover is suggested once the lease has ended, or the leader is silent")
     func lostLeader() throws {
         func advice(on survivor: String) -> String {

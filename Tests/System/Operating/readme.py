@@ -60,7 +60,7 @@ def check_sections(clone, page, *sections):
     for section in sections:
         commands, shown = (text for title, _, text in samples.blocks(page) if title == section)
         printed = clone.paste(commands)
-        missing = shapes(shown) - shapes(printed)
+        missing = shapes(shown) - shapes(printed) - {"..."}
         check(not missing, f"{section}: {missing} is not in:\n{printed}")
 
 
@@ -72,7 +72,7 @@ def the_readme_and_the_manual_show_what_their_commands_print(clone):
     check_sections(clone, samples.MANUAL / "Playground.md", "Watch a service move")
 
 
-def state_names_no_leader_that_has_stepped_down_but_still_answers(clone):
+def no_command_names_a_leader_that_has_stepped_down_but_still_answers(clone):
     clone.paste("./run-cluster.sh 5")
     leader = int(clone.paste(".build/debug/raftctl --timeout 10s wait").split()[0])
     follower, *others = (peer for peer in range(1, 6) if peer != leader)
@@ -81,6 +81,10 @@ def state_names_no_leader_that_has_stepped_down_but_still_answers(clone):
     def leaders():
         return re.findall(r"follower +\d+ +(\S+)", clone.paste(".build/debug/raftctl state || true"))
     wait(lambda: leaders() == ["-", "-"], f"neither peer {leader} nor peer {follower} names a leader", pause=0.2)
+    members = clone.paste(".build/debug/raftctl members", status=1)
+    check("a majority of the members does not answer" in members and "lead" not in members, members)
+    undrain = clone.paste(f".build/debug/raftctl undrain {follower} --timeout 10s")
+    check(undrain == f"peer {follower} may lead\n", undrain)
 
 
 def a_restarted_peer_runs_the_same_service_in_the_same_directory(clone):
@@ -189,7 +193,7 @@ def the_demo_shows_the_service_move(clone):
 
 def main():
     for test in (the_readme_and_the_manual_show_what_their_commands_print,
-                 state_names_no_leader_that_has_stepped_down_but_still_answers,
+                 no_command_names_a_leader_that_has_stepped_down_but_still_answers,
                  a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, a_piped_build_shows_progress_and_errors_only_on_standard_error,

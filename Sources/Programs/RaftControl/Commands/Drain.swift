@@ -124,7 +124,7 @@ extension Command {
                     context.console.printNotice("nothing moves, so there is nothing to monitor")
                 }
                 return context.printOutcomeAndLeader(
-                    "\(machines.namesJoinedByAnd([id])) is drained", reply, machines)
+                    "\(machines.namesJoinedByAnd([id])) is drained", reply, client)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
@@ -150,7 +150,7 @@ extension Command {
         let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
         return context.printOutcomeAndLeader(
-            "\(machines.namesJoinedByAnd([id])) may lead", reply, machines)
+            "\(machines.namesJoinedByAnd([id])) may lead", reply, client)
     }
 }
 
@@ -167,14 +167,17 @@ extension CommandContext {
         return ids[0]
     }
 
-    /// Prints the outcome of a drain or undrain, followed by the current leader according to the
-    /// peer's reply.
+    /// Prints the outcome of a drain or undrain, followed by the leader that the peers agree on.
+    ///
+    /// The reply alone does not prove a leader. Without a majority, a follower names its last leader
+    /// for ever.
     fileprivate func printOutcomeAndLeader(
-        _ outcome: String, _ reply: ControlReply, _ machines: MachineNames
+        _ outcome: String, _ reply: ControlReply, _ client: ClusterClient
     ) -> ExitStatus {
-        let leader =
-            reply.leader.map { "; \(machines.describe(.init(leader: $0, term: reply.term)))" }
-            ?? ""
+        let deadline = withFreshDeadline(atMost: .milliseconds(500)).deadline
+        let agreed =
+            reply.leader == nil ? nil : try? client.waitForLeader(until: deadline).leadership
+        let leader = agreed.map { "; \(MachineNames(client.configuration).describe($0))" } ?? ""
         try? console.write(outcome + leader + "\n")
         return .done
     }

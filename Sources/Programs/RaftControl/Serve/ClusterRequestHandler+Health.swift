@@ -33,7 +33,7 @@ extension ClusterRequestHandler {
     /// It does not wait for the replies of the other local peers.
     mutating func answerHealthChecksEarlyIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = localLeaderReport(query, at: now)
-        guard let report = leader ?? localReports(query, at: now).first(where: \.hearsLeader)
+        guard let report = leader ?? localReports(query, at: now).first(where: \.trustsLeader)
         else { return }
         let text = healthCheckBody(for: report, leadsHere: leader != nil)
         respond(Response(.ok, .json, text), to: "/health", at: now)
@@ -105,6 +105,5 @@ extension ClusterRequestHandler {
 }
 
 extension StateReport {
-    /// Whether the peer knows a leader and still hears from it.
-    fileprivate var hearsLeader: Bool { leader.map { !silentMembers.contains($0) } ?? false }
+    fileprivate var trustsLeader: Bool { trustedLeader != nil }
 }

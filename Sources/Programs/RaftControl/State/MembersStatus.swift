@@ -104,7 +104,7 @@ struct MembersStatus {
         // that does not hold up the recovery, so such a report is ignored.
         let relevantReports = reports.filter { report in
             let hearsOldDisk = report.foreignPeer?.kind == .member && hasReplacedDisk(report)
-            return !(hearsOldDisk && isLeaderHeard)
+            return !(hearsOldDisk && leader != nil)
         }
         let misplaced = moved.filter { desiredMembers.contains($0.id) }.map {
             "\(machineName($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
@@ -146,15 +146,16 @@ struct MembersStatus {
         if let advice = newDisks.compactMap({ adviceToStopReplacedPeer(for: $0.id) }).first {
             reasons.append(ChangeBlocker(advice))
         }
-        if !hasMajority, !isLeaderHeard {
+        if !hasMajority, leader == nil {
             let advice =
                 file.script.map { "\($0) status says what to do" }
                 ?? "start them, or see raftctl recover if they are gone for good"
                 + machines.recoveryWarning(for: answeringPeers)
             reasons.append(ChangeBlocker("a majority of the members does not answer; \(advice)"))
-        } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
+        } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty, let leader {
             reasons.append(
-                ChangeBlocker("there is a leader, but too few members answer this machine"))
+                ChangeBlocker(
+                    "\(machineName(leader)) still leads, but too few members answer this machine"))
         }
         guard reasons.isEmpty, uninvited.isEmpty else { return reasons }
         if newDisks.isEmpty { return [ChangeBlocker("the leader has not finished the change")] }
@@ -268,19 +269,10 @@ struct MembersStatus {
             ?? false
     }
 
-    /// Whether the peers' reports show that the cluster has a leader.
-    ///
-    /// A peer may name a leader that it still hears from. There is also indirect evidence: normally
-    /// only the leader reports why a membership change is waiting, so such a report implies a
-    /// leader. It does not count if its sender has refused to reload the cluster file, because even
-    /// a follower reports that.
-    private var isLeaderHeard: Bool {
-        reports.contains { $0.waitingFor != nil && !hasRefusedReload($0) }
-            || states.contains { $0.leader.map($0.silentMembers.contains) == false }
-    }
-
-    private func hasRefusedReload(_ report: MembersReport) -> Bool {
-        states.contains { $0.id == report.id && $0.reloadError != nil }
+    /// The peer that `raftctl state` would name as the leader, judging by `states`.
+    private var leader: NodeID? {
+        let view = ClusterView(of: states, in: file)
+        return view.agreement.agreedLeader?.leader ?? view.activeLeader
     }
 
     /// Returns a message that asks the operator to stop the old instance of a replaced member.

@@ -6,7 +6,7 @@ internal import RaftWire
 // Tells apart peers that are down from peers that only the client cannot reach, or that have not
 // joined yet.
 extension ClusterView {
-    /// A leader that holds its lease, or that one of the answering peers still hears.
+    /// A leader that holds its lease, or that one of the answering peers still follows.
     ///
     /// Such a leader can exist although no majority answers the client. Suppose that each machine's
     /// firewall accepts only replies. Peers 1, 2 and 3 send to each other from their own ports, so
@@ -16,7 +16,7 @@ extension ClusterView {
         if let holder = reports.first(where: { $0.isLeader && $0.holdsLease }) { return holder.id }
         let follower = reports.first { report in
             guard let leader = report.leader else { return false }
-            return self.report(of: leader) == nil && !report.silentMembers.contains(leader)
+            return self.report(of: leader) == nil && !report.hasGivenUpOnLeader
         }
         return follower?.leader
     }
