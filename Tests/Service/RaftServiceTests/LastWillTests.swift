@@ -35,6 +35,21 @@ struct LastWillTests {
         #expect(first == [.zero, .milliseconds(100)], "two at the same time would split the votes")
     }
 
+    @Test("after a reload, the last will carries the digest of the new cluster file")
+    func reload() throws {
+        var rig = Rig()
+        rig.lead()
+        let reloaded = Rig.settings(peers: Rig.peers(1, 1, 0))
+        rig.take(.configurationRead(ConfigurationChange(file: reloaded.file)))
+        let version = try #require(rig.wills.last?.messages.first?.alternatives.first)
+        guard case .peer(_, _, _, _, let digest?) = try Rig.codec.decode(version.bytes) else {
+            Issue.record("\(version)")
+            return
+        }
+        #expect(!reloaded.digest.isSameFile(as: Rig.settings().digest))
+        #expect(digest.isSameFile(as: reloaded.digest))
+    }
+
     private func addresses(in will: LastWill?) -> [String]? {
         will?.messages.map { String(decoding: $0.address, as: UTF8.self) }
     }

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftWire
 
 /// Prepares the leader's last will: the datagrams that its guard process sends if `raftd` dies.
 ///
@@ -42,6 +43,8 @@ struct LastWillWriter: Hashable, Sendable {
         var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
+        /// Each datagram carries this digest, and its receiver warns about one that is out of date.
+        var fileDigest: ConfigurationDigest?
         var signingKeysAndSessions: [SigningKeyAndSession?] = []
     }
 
@@ -111,7 +114,7 @@ struct LastWillWriter: Hashable, Sendable {
             term: node.durable.term, successors: recipients,
             leaseFreeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
             roundTrip: updateLongestRoundTrip(with: roundTrip, in: node.durable.term),
-            addresses: recipients.map { peer.endpoint(of: $0, at: now) },
+            addresses: recipients.map { peer.endpoint(of: $0, at: now) }, fileDigest: peer.digest,
             signingKeysAndSessions: recipients.map { peer.signingKeyAndSession(with: $0) })
     }
 
