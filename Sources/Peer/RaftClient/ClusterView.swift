@@ -67,6 +67,9 @@ package struct ClusterView: Hashable, Sendable {
     /// can suggest its commands.
     package var script: String?
 
+    /// How advice spells `raftctl` for a shell, which differs only for the cluster of ``script``.
+    package var raftctlCommand = "raftctl"
+
     /// The path of `run-cluster.sh` if that script could start the peers of the client's file.
     package var launchScript: String?
 
@@ -187,7 +190,8 @@ extension ClusterView {
         self.init(
             cluster: file.cluster, peers: peers, isPreempting: file.isPreempting,
             fileName: file.fileName,
-            selectingOptions: file.selectingOptions, script: file.script)
+            selectingOptions: file.selectingOptions, script: file.script,
+            raftctlCommand: file.raftctlCommand)
     }
 }
 

@@ -29,7 +29,8 @@ extension PeerQuery {
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
             mayBootstrap: configuration.mayBootstrap, isPreempting: configuration.isPreempting,
             fileName: configuration.fileName,
-            selectingOptions: configuration.selectingOptions, script: configuration.script)
+            selectingOptions: configuration.selectingOptions, script: configuration.script,
+            raftctlCommand: configuration.raftctlCommand)
     }
 
     /// How long the client waits for a silent peer before it believes other peers' reports that the

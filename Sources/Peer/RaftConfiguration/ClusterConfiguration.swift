@@ -76,6 +76,9 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The path of `run-cluster.sh` if that script has started this cluster, for use in advice.
     package var script: String?
 
+    /// How advice spells `raftctl` for a shell, which differs only for the cluster of ``script``.
+    package var raftctlCommand = "raftctl"
+
     /// The peers that the cluster file itself lists, without any that were added later.
     package var listedPeers: ArraySlice<Peer> { peers.dropLast(addedCount) }
 

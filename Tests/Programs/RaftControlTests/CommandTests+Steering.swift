@@ -168,7 +168,7 @@ extension CommandTests {
             verify(
                 peers.transcript("pause"),
                 is: """
-                    peer 2 is paused until raftctl resume.
+                    peer 2 is paused until you run: raftctl resume --config demo.json
                     If this machine dies or is cut off, or its raftd stops, another one takes \
                     over and starts the service. To prevent that, drain the others, and undrain \
                     them afterwards.

@@ -35,6 +35,17 @@ struct StateWordingTests {
         lines.joined(separator: "\n").ranges(of: text).count
     }
 
+    @Test("for the cluster of run-cluster.sh, an advised raftctl has its path and is not wrapped")
+    func raftctlOfScript() throws {
+        var view = try servingView(of: 3) { $0[1].isDrained = true }
+        view.script = "./run-cluster.sh"
+        view.raftctlCommand = ".build/debug/raftctl"
+        for width in 40...120 {
+            let lines = view.tableLines(plain, width: width)
+            #expect(lines.contains { $0.contains(".build/debug/raftctl undrain 2") }, "\(lines)")
+        }
+    }
+
     @Test("a command of run-cluster.sh is not wrapped, at any width of the terminal")
     func scriptCommand() throws {
         var view = try view([.refuses, .refuses, .refuses, .nothing, .nothing])

@@ -78,7 +78,8 @@ struct StoreDiagnosticsTests {
         "get --watch warns once when the store stops replying, and reports when the key is deleted"
     )
     func watch() throws {
-        var watch = KeyWatch(try #require(StoreKey("a")), silenceTimeout: .seconds(5))
+        var watch = KeyWatch(
+            try #require(StoreKey("a")), silenceTimeout: .seconds(5), checkCommand: "raftctl check")
         let entry = Store.Entry(value: [1], revision: LogIndex(3))
         #expect(watch.handleResponse(.value(nil), at: instant(0)) == [.value(nil)])
         #expect(watch.handleResponse(.value(entry), at: instant(0)) == [.value(entry)])

@@ -71,7 +71,9 @@ extension CommandContext {
         // Signals are noticed only between requests, so every request after the first has a short
         // timeout.
         let pollingStore = try openStore(waitingAtMost: .seconds(1))
-        var watch = KeyWatch(key, silenceTimeout: storeTimeout)
+        // A service may reach the store through its socket, without a cluster file.
+        let check = (try? loadConfiguration())?.raftctl("check") ?? "raftctl check"
+        var watch = KeyWatch(key, silenceTimeout: storeTimeout, checkCommand: check)
         while signals.next() == nil, StandardStream.output.hasReader {
             let isFirst = watch.knownRevision == nil
             let events: [KeyWatch.Event]

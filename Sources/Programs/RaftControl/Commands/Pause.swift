@@ -38,12 +38,14 @@ extension Command {
                 "  systemctl start app && raftctl resume",
             ])
     ) { context in
-        let (name, command) = try context.setPaused(true)
+        let client = try context.makeClient()
+        let (name, command) = try context.setPaused(true, client)
         let takeover =
             command?.isAddressOnly == true
             ? "takes the address" : "takes over and starts the service"
         let lines = [
-            "\(name) is paused until raftctl resume.", command?.check?.noticeAfterPause,
+            "\(name) is paused until you run: \(client.configuration.raftctl("resume"))",
+            command?.check?.noticeAfterPause,
             "If this machine dies or is cut off, or its raftd stops, another one \(takeover). "
                 + "To prevent that, drain the others, and undrain them afterwards.",
         ]
@@ -65,7 +67,7 @@ extension Command {
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
-        let (name, command) = try context.setPaused(false)
+        let (name, command) = try context.setPaused(false, context.makeClient())
         try context.console.write("\(name) is no longer paused.\n")
         if command?.check == .failing {
             context.console.printNotice(
@@ -81,8 +83,9 @@ extension CommandContext {
     /// the leader's machine and its report afterwards.
     ///
     /// It is an error if the leader is not on this machine.
-    fileprivate func setPaused(_ isPaused: Bool) throws -> (name: String, CommandReport?) {
-        let client = try makeClient()
+    fileprivate func setPaused(_ isPaused: Bool, _ client: ClusterClient) throws -> (
+        name: String, CommandReport?
+    ) {
         let context = withDefaultTimeout(.seconds(2))
             .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
         let (found, view) = try client.waitForLeader(until: context.deadline)

@@ -52,9 +52,11 @@ extension Command {
             .extendingDefaultTimeout(forElectionTimeouts: 4, of: client.configuration.timing)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
+            let advice =
+                client.configuration.script.map { "\($0) status says what to do" }
+                ?? "list only the remaining machines with raftctl update, or edit their files and reload"
             throw CommandError(
-                "peer \(id) is still in \(context.configurationPath.printable); list only the "
-                    + "remaining machines with raftctl update, or edit their files and reload")
+                "peer \(id) is still in \(context.configurationPath.printable); \(advice)")
         }
         // Keep trying for a while, because the peers need an election timeout to notice that their
         // majority is gone.
@@ -146,6 +148,10 @@ extension CommandContext {
     ) -> String? {
         let answering = file.peers.map(\.id).filter { !silent.contains($0) }
         guard !answering.isEmpty, answering.count <= silent.count else { return nil }
+        if let script = file.script {
+            let ids = silent.map(\.description).joined(separator: " ")
+            return "To bring the majority back, run \(script) restart \(ids)"
+        }
         let machines = MachineNames(file)
         let verb = silent.count == 1 ? "is" : "are"
         let condition = "If \(machines.namesJoinedByAnd(silent)) \(verb) off for good"

@@ -138,8 +138,10 @@ struct CommandContext {
                 : configurationPath
         )
         configuration.selectingOptions = selectingOptions
-        configuration.script = DevelopmentCluster.current?.script(
-            forClusterFile: configuration.fileName)
+        if let cluster = DevelopmentCluster.using(configuration.fileName) {
+            configuration.script = cluster.script
+            configuration.raftctlCommand = DevelopmentCluster.raftctlCommand
+        }
         return configuration
     }
 
@@ -318,6 +320,6 @@ extension ClusterClient {
 extension ClusterConfiguration {
     /// Returns a command line of `raftctl` that acts on this cluster, for use in a message.
     func raftctl(_ arguments: String...) -> String {
-        AdvisedCommand.raftctl(arguments).text(selecting: selectingOptions)
+        AdvisedCommand.raftctl(arguments).text(selecting: selectingOptions, raftctl: raftctlCommand)
     }
 }

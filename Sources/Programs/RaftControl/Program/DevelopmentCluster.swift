@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftWire
@@ -20,8 +21,7 @@ struct DevelopmentCluster {
     /// How long to wait for the local peers to report which cluster file they have loaded.
     private static let queryTimeout = Duration.milliseconds(500)
 
-    /// The relative path from the working directory to the checkout, such as `../`, for prefixing
-    /// to file names.
+    /// The path of the checkout, such as `../`, for prefixing to file names.
     ///
     /// It is empty if the checkout is the working directory.
     private let checkoutPrefix: String
@@ -39,7 +39,7 @@ struct DevelopmentCluster {
         for level in 0...depth {
             let cluster = DevelopmentCluster(checkoutPrefix: String(repeating: "../", count: level))
             let isTrusted = level == 0 || FileUtilities.isOwnedByThisUser(cluster.runDirectory)
-            if isTrusted, cluster.hasLivePeer || cluster.awaitsRestart { return cluster }
+            if isTrusted, cluster.isStarted { return cluster }
             if FileUtilities.exists(cluster.editablePath) { return nil }
         }
         return nil
@@ -56,17 +56,41 @@ struct DevelopmentCluster {
         return peersHaveLoadedCheckoutConfig(appliedPath: appliedPath) ? editablePath : appliedPath
     }
 
-    /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
-    /// `nil` otherwise.
-    func script(forClusterFile file: String) -> String? {
-        let isOwn = [editablePath, appliedLink].contains {
-            FileUtilities.realPath($0) == FileUtilities.realPath(file)
+    /// Returns the cluster that the script has started with the given file, in whichever checkout.
+    static func using(_ file: String) -> DevelopmentCluster? {
+        if let current, current.uses(file) { return current }
+        // From another directory, the user names CHECKOUT/cluster.json or a file in CHECKOUT/.run.
+        var prefix = file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
+        if ("/" + prefix).hasSuffix("/.run/") { prefix.removeLast(".run/".count) }
+        let cluster = DevelopmentCluster(checkoutPrefix: prefix)
+        guard FileUtilities.isOwnedByThisUser(cluster.runDirectory), cluster.uses(file) else {
+            return nil
         }
-        guard isOwn else { return nil }
-        // The script runs `raftctl` in the checkout, and tells it what works where the user is.
-        return Environment.inherited["RAFT_COMMAND"]
-            ?? (checkoutPrefix.isEmpty ? "./" : checkoutPrefix) + "run-cluster.sh"
+        return cluster.isStarted ? cluster : nil
     }
+
+    private func uses(_ file: String) -> Bool {
+        [editablePath, appliedLink].map(FileUtilities.realPath)
+            .contains(FileUtilities.realPath(file))
+    }
+
+    /// The command that runs `run-cluster.sh` in the user's shell.
+    ///
+    /// The script runs `raftctl` in the checkout, and tells it what works where the user is.
+    var script: String {
+        let isExplicit = ["/", "./", "../"].contains(where: checkoutPrefix.hasPrefix)
+        return Environment.inherited["RAFT_COMMAND"]
+            ?? "\(isExplicit ? "" : "./")\(checkoutPrefix)run-cluster.sh".shellQuoted
+    }
+
+    /// The command that runs `raftctl` in the user's shell, where it is seldom in `PATH`.
+    static var raftctlCommand: String {
+        Environment.inherited["RAFT_CONTROL_COMMAND"]
+            ?? (ThisProcess.invokedName ?? "raftctl").shellQuoted
+    }
+
+    /// Whether the script has started this cluster, and has not stopped it.
+    private var isStarted: Bool { hasLivePeer || awaitsRestart }
 
     /// The directory in which the script keeps its pid files and links.
     private var runDirectory: String { checkoutPrefix + ".run" }

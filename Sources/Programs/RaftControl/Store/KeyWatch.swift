@@ -24,6 +24,9 @@ struct KeyWatch {
     /// How long the store may fail to respond before the user is warned.
     let silenceTimeout: Duration
 
+    /// The command line of `raftctl check` that this warning advises.
+    let checkCommand: String
+
     /// The last known revision of the key, which is zero if the key does not exist.
     ///
     /// It is `nil` until the first response arrives.
@@ -33,8 +36,9 @@ struct KeyWatch {
     /// Whether the user has been warned that the store is not responding.
     private var hasReportedSilence = false
 
-    init(_ key: StoreKey, silenceTimeout: Duration) {
+    init(_ key: StoreKey, silenceTimeout: Duration, checkCommand: String) {
         self.key = key
+        self.checkCommand = checkCommand
         self.silenceTimeout = silenceTimeout
     }
 
@@ -58,7 +62,7 @@ struct KeyWatch {
         hasReportedSilence = true
         let message =
             "no answer for \((now - lastResponseTime).inWords), so the last value may be old; still "
-            + "asking; see raftctl check"
+            + "asking; see \(checkCommand)"
         return [.storeUnresponsive(StoreProblem(.busy, message, key: key))]
     }
 }

@@ -98,9 +98,11 @@ extension Finding.Code {
         "paused", .warning, holdsRollout: true, label: .condition("paused"),
         detection: .peers { $0.isPaused }
     ) {
-        Sentence(
+        // All peers of the script are on this machine.
+        let there = $0.view.script == nil ? " there" : ""
+        return Sentence(
             "\($0.names) \($0.are) paused\($0.effectOfPause)",
-            remedy: "when the work is done, run \(.raftctl("resume", on: .mentioned)) there")
+            remedy: "when the work is done, run \(.raftctl("resume", on: .mentioned))\(there)")
     }
 
     /// The service's `--cleanup` command has failed on a peer, and is being retried.

@@ -63,10 +63,13 @@ package struct AdvisedCommand: Hashable, Sendable {
     }
 
     /// Returns the command line for a shell, with the options that select the cluster.
-    package func text(selecting options: [String]) -> String {
+    ///
+    /// `raftctl` is that program's name or path, and is already quoted.
+    package func text(selecting options: [String], raftctl: String) -> String {
         let name =
             switch program {
-            case .raftctl, .setup: "raftctl"
+            case .raftctl: raftctl
+            case .setup: "raftctl"
             case .raftd: "raftd"
             case .journalctl: "journalctl"
             case .script(let path): path
@@ -80,7 +83,7 @@ package struct AdvisedCommand: Hashable, Sendable {
 extension ClusterView {
     /// Returns a command line that acts on this cluster, on the machine where it is to be run.
     package func text(of command: AdvisedCommand) -> String {
-        command.text(selecting: options(for: command))
+        command.text(selecting: options(for: command), raftctl: raftctlCommand)
     }
 
     func options(for command: AdvisedCommand) -> [String] {

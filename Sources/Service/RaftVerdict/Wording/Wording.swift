@@ -42,12 +42,11 @@ extension Verdict {
         return sentence.isPostponed ? "wait until the pause has ended; after that, \(text)" : text
     }
 
-    /// The commands of `run-cluster.sh` in the messages of the findings.
+    /// The commands in the messages of the findings, if the cluster is one of `run-cluster.sh`.
     package var scriptCommands: [String] {
-        findings.flatMap { sentence(for: $0).remedy.parts }.compactMap { part in
-            guard case .command(let command) = part, case .script = command.program else {
-                return nil
-            }
+        guard view.script != nil || view.launchScript != nil else { return [] }
+        return findings.flatMap { sentence(for: $0).remedy.parts }.compactMap { part in
+            guard case .command(let command) = part else { return nil }
             return view.text(of: command)
         }
     }

@@ -11,12 +11,17 @@ package enum ThisProcess {
     ///
     /// If the arguments cannot be read, the process exits. Running without them could do something
     /// that the user did not ask for.
-    package static var arguments: [String] {
+    package static var arguments: [String] { Array(commandLine.dropFirst()) }
+
+    /// The name or path by which this program was called, such as `.build/debug/raftctl`.
+    package static var invokedName: String? { commandLine.first }
+
+    private static var commandLine: [String] {
         guard let start = unsafe csystem_arguments() else {
             StandardStream.error.write("cannot read the arguments of this program\n")
             exit(ExitStatus.systemCallFailed.rawValue)
         }
-        return Array(unsafe decodeCStringArray(start).dropFirst())
+        return unsafe decodeCStringArray(start)
     }
 
     /// The host name of this machine, such as `db1`, or `nil` if it has none.
