@@ -55,18 +55,11 @@ source "$parts/demo.sh"
 start() {
     start_cluster "$1"
     trap - EXIT
-    local raftctl
-    raftctl=$(display_path "$bin/raftctl")
-    # The shell would take a path such as a=b/raftctl for an assignment.
-    if [[ $raftctl == [[:alpha:]_]*=* ]]; then raftctl=./$raftctl; fi
-    if [[ ! . -ef $checkout || -n ${RAFT_CONFIG:-} ]]; then
-        raftctl+=" --config $(display_path "$run_dir/running.json")"
-    fi
     run_raftctl state
     cat <<EOF
 
 ${bold}Next:$reset
-  $raftctl state
+  $(raftctl_command) state
   $script kill leader
   $script restart $leader
   $script resize $((size == 5 ? 3 : 5))
@@ -101,7 +94,11 @@ start_cluster() {
     record_members
     save_settings
     start_peers "${ids[@]}"
-    await_leader --timeout 15s || fail 1 "no leader after 15 s; $script logs says why"
+    if ! await_leader --timeout 15s; then
+        # The remedy may need running peers, as when all were drained before the last stop.
+        trap - EXIT
+        fail 1 "no leader after 15 s; the peers still run, and $script status says what to do"
+    fi
     # If the previous cluster was resized, its data still lists the members after that resize, so
     # wait for the membership to change back.
     run_raftctl members --wait --timeout 5s >/dev/null 2>&1 || true
@@ -151,27 +148,61 @@ status() {
 
 # Break and repair ------------------------------------------------------------------------------
 
-kill_peer() {
-    lock
-    require_running_peer "$1"
-    kill -KILL "$pid"
-    retry_for 5 has_exited "$peer" || fail 1 "process $pid does not end"
-    rm -f "$run_dir/$peer.frozen"
-    print_line "Killed peer $peer (process $pid)."
+kill_peers() {
+    local peer
+    signal_peers KILL "$@"
+    for peer in "${signalled[@]}"; do
+        retry_for 5 has_exited "$peer" || fail 1 "process ${process_of[$peer]} does not end"
+        rm -f "$run_dir/$peer.frozen"
+        print_line "Killed peer $peer (process ${process_of[$peer]})."
+    done
+    fail_if_missed
 }
 
 freeze() {
+    local peer already_frozen
+    mapfile -t already_frozen < <(frozen_ids)
+    signal_peers STOP "$@"
+    for peer in "${signalled[@]}"; do
+        if is_one_of "$peer" "${already_frozen[@]}"; then
+            print_line "Peer $peer is already frozen (process ${process_of[$peer]})."
+            continue
+        fi
+        # A frozen peer cannot report its role, so save how the user named it for "thaw leader".
+        print_line "${name_of[$peer]}" >"$run_dir/$peer.frozen"
+        retry_for 5 is_frozen "$peer" || fail 1 "process ${process_of[$peer]} does not freeze"
+        print_line "Froze peer $peer (process ${process_of[$peer]}); $script thaw $peer lets it continue."
+    done
+    fail_if_missed
+}
+
+# The peers that got the last signal, each with its process id and the user's name for it, and those
+# that were named but were not running.
+signalled=() missed=()
+declare -A process_of=() name_of=()
+
+# Sends the signal `$1` to the peers that the other arguments name. All names are resolved first,
+# or "leader" could mean the successor of a peer that this command has just killed.
+signal_peers() {
+    local name
     lock
-    require_running_peer "$1"
-    if is_frozen "$peer"; then
-        print_line "Peer $peer is already frozen (process $pid)."
-        return
-    fi
-    kill -STOP "$pid"
-    # A frozen peer cannot report its role, so save how the user named it for "thaw leader".
-    print_line "$1" >"$run_dir/$peer.frozen"
-    retry_for 5 is_frozen "$peer" || fail 1 "process $pid does not freeze"
-    print_line "Froze peer $peer (process $pid); $script thaw $peer lets it continue."
+    load_cluster
+    for name in "${@:2}"; do
+        require_peer "$name"
+        if [[ -n ${name_of[$peer]:-} ]]; then continue; fi
+        name_of[$peer]=$name
+        if pid=$(pid_of "$peer"); then
+            signalled+=("$peer")
+            process_of[$peer]=$pid
+        else
+            missed+=("$peer")
+        fi
+    done
+    if ((${#signalled[@]} > 0)); then kill "-$1" "${process_of[@]}"; fi
+}
+
+fail_if_missed() {
+    ((${#missed[@]} == 0)) || fail_as_not_running "${missed[@]}"
 }
 
 thaw() {

@@ -7,8 +7,8 @@ usage: $script [start] [N] [-- COMMAND...]
            start the peers of cluster.json, or N peers (3 to 5), and run
            COMMAND on the leader only
        $script status, state   who leads, as each peer sees it
-       $script kill ID         kill -9 a peer
-       $script freeze ID       suspend a peer, as if it hung (SIGSTOP)
+       $script kill ID...      kill -9 peers
+       $script freeze ID...    suspend peers, as if they hung (SIGSTOP)
        $script thaw ID...      let frozen peers continue
        $script restart ID...   stop peers if they run, and start them
        $script resize N        change the number of peers (3 to 5)
@@ -130,22 +130,16 @@ main() {
         allow_options
         if [[ $command == stop ]]; then stop; else status; fi
         ;;
-    thaw | restart)
+    kill | freeze | thaw | restart)
         allow_options
         expect_ids
-        "$command" "${operands[@]}"
+        if [[ $command == kill ]]; then kill_peers "${operands[@]}"; else "$command" "${operands[@]}"; fi
         ;;
-    kill | freeze | pid)
+    pid)
         allow_options
         expect_id
-        case $command in
-        kill) kill_peer "$operand" ;;
-        freeze) freeze "$operand" ;;
-        pid)
-            require_running_peer "$operand"
-            print_line "$pid"
-            ;;
-        esac
+        require_running_peer "$operand"
+        print_line "$pid"
         ;;
     resize)
         allow_options

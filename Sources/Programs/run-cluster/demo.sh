@@ -7,11 +7,14 @@ page_pid=''
 # Runs round `$1` of the demo. Sends the signal `$2`, which is KILL or STOP, to the leader at a
 # random moment between two heartbeats. Then reports the election, and brings the old leader back.
 fail_over() {
-    local old=$leader pid action='kill -9' cause gap
+    local old pid action='kill -9' cause gap
     if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
+    sleep "0.$((RANDOM % 900 + 100))"
+    # The viewer may have moved the leadership since the last round.
+    await_agreement
+    old=$leader
     pid=$(pid_of "$old") || fail 1 "peer $old has exited unexpectedly; see $script logs"
     print_line "${bold}$1.$reset $action peer $old, the leader of term $term (process $pid)"
-    sleep "0.$((RANDOM % 900 + 100))"
     kill "-$2" "$pid"
     await_leader --timeout 15s --term-after "$term" --not "$old" ||
         fail 1 "no new leader after 15 s; see $script logs"
@@ -53,7 +56,7 @@ demo() {
     local round=0 signal
     start_cluster "$1" --demo
     print_line "Peer $leader leads term $term of a cluster of $size."
-    print_line "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$reset"
+    print_line "${dim}Here, followers do not check on a late leader, so only a timeout reveals a hang.$reset"
     if is_one_of --page "${options[@]}"; then
         serve_page
         await_viewer "kill the leader"

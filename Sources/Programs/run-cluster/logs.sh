@@ -16,6 +16,21 @@ merge_logs() {
         { print time "\t" position "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 -k 2,2n | cut -f 3-
 }
 
+# Prints the given files as they grow, until the script has ended. Unless the user has named a
+# `peer`, it also prints the log of each peer that a resize adds.
+tail_logs() {
+    local file followed=("$@")
+    tail -q -n +1 -F --pid=$$ "$@" &
+    while [[ -z $peer ]] && sleep 0.2 && kill -0 $$; do
+        for file in "$run_dir"/[0-9]*.log; do
+            if is_one_of "$file" "${followed[@]}"; then continue; fi
+            followed+=("$file")
+            tail -n +1 -F --pid=$$ "$file" &
+        done
+    done
+    wait
+}
+
 # Prints what `merge_logs` prints, and then each new line until the script has ended. So that no line
 # is lost in between, tail begins at the start of each file, and the printed lines are skipped.
 merge_and_follow_logs() {
@@ -25,7 +40,7 @@ merge_and_follow_logs() {
         print_line "$line"
         copies[:$line]+=x
     done < <(merge_logs "$@")
-    tail -q -n +1 -F --pid=$$ "$@" | while IFS= read -r line; do
+    tail_logs "$@" | while IFS= read -r line; do
         if [[ -n ${copies[:$line]:-} ]]; then
             copies[:$line]=${copies[:$line]%x}
         else

@@ -93,12 +93,14 @@ stop_peers() {
     done
 }
 
-# Sends SIGHUP to the running peers, which then read their configuration again.
+# Sends SIGHUP to the running peers, which then read their configuration again. All get it at once,
+# because a peer warns about each other one that still has the previous file.
 reload_peers() {
-    local id pid
+    local id pid pids=()
     for id in $(running_ids); do
-        if pid=$(pid_of "$id"); then kill -HUP "$pid"; fi
+        if pid=$(pid_of "$id"); then pids+=("$pid"); fi
     done
+    if ((${#pids[@]} > 0)); then kill -HUP "${pids[@]}"; fi
 }
 
 # Exits if this user may not send signals to a running peer, as after a start with sudo.

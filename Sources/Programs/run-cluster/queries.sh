@@ -3,12 +3,26 @@
 #
 # The script parses no JSON. It leaves that to hidden commands of raftctl (see ScriptCommands.swift).
 
+# Prints the command with which the user runs raftctl on this cluster.
+raftctl_command() {
+    local raftctl
+    raftctl=$(display_path "$bin/raftctl")
+    # The shell would take a path such as a=b/raftctl for an assignment.
+    if [[ $raftctl == [[:alpha:]_]*=* ]]; then raftctl=./$raftctl; fi
+    if [[ ! . -ef $checkout || -n ${RAFT_CONFIG:-} ]]; then
+        raftctl+=" --config $(display_path "$run_dir/running.json")"
+    fi
+    print_line "$raftctl"
+}
+
 # Runs raftctl as a user in the checkout would, so that the script and the user see the same
 # cluster.
 run_raftctl() (
-    unset RAFT_CONFIG RAFT_CLUSTER
     # The advice of raftctl has to work in the user's directory.
     [[ . -ef $checkout && -x run-cluster.sh ]] || export RAFT_COMMAND=$script
+    RAFT_CONTROL_COMMAND=$(raftctl_command)
+    export RAFT_CONTROL_COMMAND
+    unset RAFT_CONFIG RAFT_CLUSTER
     cd -- "$checkout"
     exec "$bin/raftctl" "$@"
 )
@@ -57,7 +71,12 @@ require_peer() {
 
 # Sets `pid` to the process id of `peer`. Exits if the peer is not running.
 require_process() {
-    pid=$(pid_of "$peer") || fail 1 "peer $peer is not running; $script restart $peer starts it"
+    pid=$(pid_of "$peer") || fail_as_not_running "$peer"
+}
+
+fail_as_not_running() {
+    if (($# == 1)); then fail 1 "peer $1 is not running; $script restart $1 starts it"; fi
+    fail 1 "peers $(comma_separated "$@") are not running; $script restart $* starts them"
 }
 
 # Sets `peer` and `pid` to those of the running peer that `$1` names.

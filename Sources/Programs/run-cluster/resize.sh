@@ -14,11 +14,13 @@ resize() {
         rm -f "$run_dir/$id.frozen"
         print_line "Thawed peer $id, so that it takes part in the change."
     done
+    # Ask the cluster for its members, because an earlier resize may have failed.
+    ask_raftctl members --timeout 5s
+    read -ra members <<<"$answer"
+    require_majority "the present cluster" "${members[@]}"
+    require_majority "the new cluster" "${ids[@]}"
     await_leader --timeout 5s ||
         fail 1 "only a leader can change the members, and there is none; $script status says why"
-    # Ask the cluster for its members, because an earlier resize may have failed.
-    ask_raftctl members
-    read -ra members <<<"$answer"
     for id in "${ids[@]}"; do
         if ! is_one_of "$id" "${members[@]}" && has_exited "$id"; then joining+=("$id"); fi
     done
@@ -35,4 +37,20 @@ resize() {
     done
     stop_peers "${leaving[@]}"
     for id in "${leaving[@]}"; do print_line "Stopped peer $id, which is no longer a member."; done
+}
+
+# Exits unless a majority of the given peers would run. `$1` says which cluster they form. A peer
+# that is not among the `members` counts, because the resize starts it.
+require_majority() {
+    local id dead=() cluster=$1
+    shift
+    for id in "$@"; do
+        if is_one_of "$id" "${members[@]}" && has_exited "$id"; then dead+=("$id"); fi
+    done
+    if ((2 * ${#dead[@]} < $#)); then return; fi
+    local running=$(($# - ${#dead[@]}))
+    # After an edit of the peers in cluster.json, restart accepts only all of them together.
+    if [[ $file_checksum != "$applied_checksum" ]]; then dead=("${members[@]}"); fi
+    fail 1 "$cluster needs a majority, but only $running of its $# peers would run;" \
+        "first run $script restart ${dead[*]}"
 }

@@ -204,6 +204,46 @@ def state_advises_a_command_of_the_script(checkout):
     check("resize 4" in checkout.script("restart", 4, status=78), "a new peer needs a resize")
 
 
+def advice_runs_as_pasted_from_any_directory(checkout):
+    def follow(state, pattern, directory):
+        wait(lambda: re.search(pattern, checkout.run(*state, status=None, directory=directory)), f"{state} advises", 30)
+        advice = re.search(pattern, checkout.run(*state, status=None, directory=directory))[1]
+        checkout.run("bash", "-c", advice, directory=directory)
+
+    checkout.script(4)
+    raftctl, script = checkout.programs / "raftctl", checkout.directory / "run-cluster.sh"
+    relative = Path(checkout.directory.name, ".run/running.json")
+    for state, directory in (([".build/release/raftctl", "state"], "."), ([script, "status"], "."),
+                             ([script, "status"], "/"), ([raftctl, "--config", relative, "state"], ".."),
+                             ([raftctl, "--config", checkout.directory / ".run/running.json", "state"], "/")):
+        checkout.raftctl("drain", 2, "--timeout", "10s")
+        follow(state, r"run (.*undrain 2.*)", directory)
+        checkout.script("kill", 3)
+        follow(state, r"run (.*restart 3)", directory)
+        checkout.await_healthy(4)
+        check("drained" not in checkout.raftctl("state", status=None), f"the advice of {state} has worked")
+    checkout.script("kill", 2, 3)
+    follow([raftctl, "recover"], r"run (.*)", ".")
+    checkout.await_healthy(4)
+
+
+def the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop(checkout):
+    def follow(word):
+        wait(lambda: word in checkout.script("status", status=None), f"the advice has {word}", 30)
+        advice = re.search(rf"(?:run|use) ([^,\n]*{word}.*)", checkout.script("status", status=None))
+        checkout.run("bash", "-c", advice[1])
+
+    checkout.script(3, "--", "sleep", "1d")
+    checkout.raftctl("pause", "--timeout", "10s")
+    follow("resume")
+    for peer in (1, 2, 3):
+        checkout.raftctl("drain", peer, status=None)
+    checkout.script("stop")
+    check("status says what to do" in checkout.script(status=1), "the start fails, and keeps the peers")
+    follow("undrain")
+    checkout.raftctl("wait", "--timeout", "10s")
+
+
 def advised_commands(text):
     return re.findall(r"run (\S*run-cluster\.sh(?: restart| thaw)?(?: \d)*)", text)
 
@@ -229,6 +269,71 @@ def the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_log
         check(checkout.raftctl("get", "colour", "--timeout", "10s") == "blue", "the key is still there")
     wait(lambda: "test runs on" in checkout.raftctl("state", status=None), "the command runs again")
     check(checkout.script("logs", 1).count("peer 1: listens") == 3, "the log has all three starts")
+
+
+def kill_and_freeze_take_several_peers_and_resolve_their_names_first(checkout):
+    checkout.script(5)
+    check("there is no peer 9" in checkout.script("kill", 1, 9, status=64), "a wrong name is refused")
+    check(checkout.script("freeze", 1, 2, 1).count("Froze") == 2, "each peer is frozen once")
+    check(is_frozen(checkout.pid(1)) and is_frozen(checkout.pid(2)), "both are frozen")
+    check(checkout.script("kill", 1, 2).count("Killed") == 2, "both are killed")
+    checkout.script("restart", 1, 2)
+    checkout.await_healthy(5)
+    dead = int(re.fullmatch(r"Killed peer (\d) .*\n", checkout.script("kill", "leader", "leader"))[1])
+    output = checkout.script("kill", dead, dead % 5 + 1, status=1)
+    check(f"Killed peer {dead % 5 + 1} " in output and f"restart {dead} starts it" in output, output)
+
+
+def resize_names_the_restart_that_it_needs_and_changes_nothing(checkout):
+    checkout.script(5)
+    # The rows lack the new majority, the old one, and the old one after an edit of the file.
+    for dead, listed, size, restart in (((1, 2), 3, 3, "1 2"), ((1, 3), 3, 5, "1 3"), ((2, 3, 4), 4, 4, "1 2 3 4 5")):
+        checkout.write(listed)
+        checkout.script("kill", *dead)
+        before = len(checkout.state())
+        refusal = checkout.script("resize", size, status=1)
+        check(refusal.endswith(f" restart {restart}\n") and len(checkout.state()) == before, refusal)
+        checkout.script("restart", *restart.split())
+        checkout.script("resize", size)
+        checkout.await_healthy(size)
+
+
+def a_leader_that_is_killed_after_a_resize_causes_no_warning(checkout):
+    checkout.script()
+    # No query follows, because a reported lease would make the leader write a new last will anyway.
+    checkout.script("resize", 4)
+    before = checkout.script("logs").count("has another cluster.json")
+    checkout.script("kill", "leader")
+    checkout.raftctl("wait", "--timeout", "10s")
+    check(checkout.script("logs").count("has another cluster.json") == before, checkout.script("logs"))
+
+
+def logs_with_f_shows_a_peer_that_is_added(checkout):
+    (checkout.directory / ".run").mkdir()
+    (checkout.directory / ".run/1.log").write_text("old\n")
+    command = ["timeout", "60", checkout.directory / "run-cluster.sh", "logs", "-f"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as logs:
+        check(logs.stdout.readline() == "old\n", "the first peer is shown")
+        (checkout.directory / ".run/12.log").write_text("new\n")
+        check(logs.stdout.readline() == "new\n", "the added peer is shown")
+    wait(lambda: not checkout.run("pgrep", "-f", checkout.directory, status=None), "no process is left")
+
+
+def the_demo_kills_the_leader_after_a_transfer_at_its_prompt(checkout):
+    keyboard, terminal = os.openpty()
+    command = [checkout.directory / "run-cluster.sh", "demo", "--page"]
+    with subprocess.Popen(command, stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as demo:
+        try:
+            next(line for line in demo.stdout if line.startswith("Open "))
+            moved = json.loads(checkout.raftctl("transfer", "--json", "--timeout", "10s"))
+            os.write(keyboard, b"\n")
+            found = re.match(r"1\. kill -9 peer (\d), the leader of term (\d+) ", demo.stdout.readline())
+            # A busy machine may have had a later election.
+            check(int(found[2]) > moved["term"] or found.groups() == (str(moved["id"]), str(moved["term"])), found[0])
+        finally:
+            demo.terminate()
+            os.close(keyboard)
+            os.close(terminal)
 
 
 def thaw_goes_on_after_a_peer_that_is_dead(checkout):
@@ -588,7 +693,7 @@ def the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed(checkout):
 
 def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
     for line, cause in (("demo 6 --page", "N is from 3 to 5"), ("--page demo 6", "N is from 3 to 5"),
-                        ("5 --page", "start has no option --page"), ("freeze", "takes the id of a peer"),
+                        ("5 --page", "start has no option --page"), ("freeze", "takes the ids of peers"),
                         ("restart", "takes the ids of peers"), ("thaw 1 two", "takes the ids of peers"),
                         ("logs one -f", "takes the id of a peer"), ("stop -- true", "only start and demo"),
                         ("stpo", "there is no command stpo")):
@@ -630,7 +735,14 @@ def main():
                  the_store_survives_the_loss_of_one_data_directory,
                  the_first_peers_start_again_after_resizes_have_replaced_them,
                  state_advises_a_command_of_the_script,
+                 advice_runs_as_pasted_from_any_directory,
+                 the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop,
                  the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
+                 kill_and_freeze_take_several_peers_and_resolve_their_names_first,
+                 resize_names_the_restart_that_it_needs_and_changes_nothing,
+                 a_leader_that_is_killed_after_a_resize_causes_no_warning,
+                 logs_with_f_shows_a_peer_that_is_added,
+                 the_demo_kills_the_leader_after_a_transfer_at_its_prompt,
                  thaw_goes_on_after_a_peer_that_is_dead,
                  a_copy_of_a_checkout_restarts_with_its_own_data,
                  the_advice_after_an_edit_of_the_timing_keeps_the_cluster,

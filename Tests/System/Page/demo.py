@@ -106,7 +106,7 @@ def watches(demo, events, browser):
         leader = int(leader)
         term = int(term)
         if action == "kill -9":
-            announced.append("TimeoutNow" in cause and re.fullmatch(r"\d+ ms", gap))
+            announced.append("guard process" in cause and re.fullmatch(r"\d+ ms", gap))
         else:
             check("election timeout" in cause and re.fullmatch(r"at most \d+ ms", gap),
                   f"only a timeout reveals a freeze: {cause}, {gap}")

@@ -88,7 +88,7 @@ extension LeaderTimeline.Tenure {
     fileprivate var causeInDemo: String {
         switch cause.flatMap(ElectionCause.init) {
         // Probing is off, so only the leader's guard process can have reported its death.
-        case .refused: "its guard process saw it die and sent TimeoutNow, so nobody had to time out"
+        case .refused: "its guard process told a follower to take over, so nobody had to time out"
         case .timeout: "nobody told the others: they heard no heartbeat for an election timeout"
         case .firstStart, .silent, .deposed, .leadershipTransfer, nil:
             "raftctl history gives the cause of the election as \"\(cause ?? "unknown")\""
