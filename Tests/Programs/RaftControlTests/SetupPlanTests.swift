@@ -217,7 +217,7 @@ struct SetupPlanTests {
         #expect(plan.steps.contains(.removeDropIn(gate)))
     }
 
-    @Test("after a failed check, init names the sysctl for each family of floating addresses")
+    @Test("after a failed check, init names the check's user, and then the sysctl for each family")
     func nonlocalBind() throws {
         let ipv4 = "net.ipv4.ip_nonlocal_bind=1"
         let ipv6 = "net.ipv6.ip_nonlocal_bind=1"
@@ -228,7 +228,8 @@ struct SetupPlanTests {
         for (addresses, settings) in cases {
             let service = try ServiceDefinition(
                 addresses.flatMap { ["--floating-ip", $0] } + ["--check-command", "false"])
-            let advice = try #require(service.adviceForMissingServer(cluster: "web"))
+            let advice = try #require(service.adviceAfterFailedCheck(cluster: "web"))
+            #expect(advice.hasPrefix("The check runs as the user raft, without your shell's"))
             #expect(advice.contains("sysctl \(settings) on every machine"))
         }
     }

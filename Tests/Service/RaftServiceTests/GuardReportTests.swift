@@ -62,18 +62,18 @@ struct GuardReportTests {
     }
 
     @Test(
-        "a failing health check's output appears in full in the log, and truncated in the state report"
+        "a failing health check's output appears in full in the log, and its end in the state report"
     )
     func output() {
         var rig = Rig.running()
         let output =
-            "curl: (22) The requested URL returned error: " + String(repeating: "5", count: 199)
+            String(repeating: "--:-- ", count: 40) + "curl: (22) The requested URL returned error"
         rig.take(
             .guardReport(.checked(.failing(inARow: 3, .ended(.status(22)), output: output))))
         #expect(
             rig.messages(of: "commandUnhealthy")
                 == ["the check of ./svc exited with status 22, 3 times in a row: \(output)"])
-        let reason = "exited with status 22: \(output.prefix(157))..."
+        let reason = "exited with status 22: ...\(output.suffix(157))"
         #expect(rig.state()?.command?.reason == reason)
         rig.take(.guardReport(.checked(.passing)))
         #expect(rig.state()?.command?.reason == nil)

@@ -179,7 +179,7 @@ struct OutageRecordTests {
         let old = serving()
         let rig = restart(
             from: old.server.peer.historyToSave(at: old.now), at: Self.date + .seconds(seconds))
-        #expect(rig.outages == ["\(length): all peers were down, as after a power cut"])
+        #expect(rig.outages == ["\(length): all peers were down"])
     }
 
     @Test(

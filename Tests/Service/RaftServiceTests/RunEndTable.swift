@@ -87,7 +87,7 @@ extension RunEnd {
                 .ends(.check, .status(0)),
             ],
             """
-            report: backingOff for 0 ms, exits 1, status 0, failed check, timed out
+            report: backingOff for 0 ms, exits 1, status 0, failed check, timed out, took too long
             health: failed runs 1, failed on [1], ranks as a failed run
             history: failed at 1603 ms
             metrics: exits 1, interruptions 0, status 0

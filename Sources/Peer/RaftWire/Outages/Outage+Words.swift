@@ -22,9 +22,7 @@ extension Outage {
         }
         // A leader's silence is no reason to blame it if the peer that missed it has restarted or
         // has lacked a majority. That peer may have been the one that was gone.
-        if reason.cause == .silent, wereAllPeersDown {
-            return "all peers were down, as after a power cut"
-        }
+        if reason.cause == .silent, wereAllPeersDown { return "all peers were down" }
         if [.silent, .lease].contains(reason.cause), lackedMajority, let leader = reason.peer {
             return "the majority was lost while \(name(leader)) led"
         }

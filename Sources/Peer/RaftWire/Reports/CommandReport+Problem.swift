@@ -58,6 +58,9 @@ extension CommandReport {
 
     /// Whether the peer cannot take over yet, and waiting will not help, because its standby fails.
     package var isWarmUpFailing: Bool {
-        (standby == .warming || health.readiness == .warming) && reason != nil
+        // The error of the check is about the last run, and not about the standby.
+        let isCheckError = problem == .exited && failedCheck
+        return (standby == .warming || health.readiness == .warming) && reason != nil
+            && !isCheckError
     }
 }

@@ -138,7 +138,7 @@ extension Command {
             if let failure {
                 throw HealthCheckTrial.failedTrialError(
                     failure, remedy: "Correct --check-command",
-                    ifTooEarly: setup.service.adviceForMissingServer(cluster: request.name))
+                    ifTooEarly: setup.service.adviceAfterFailedCheck(cluster: request.name))
             }
         }
         let facts = try installation.readMachineFacts(for: setup)

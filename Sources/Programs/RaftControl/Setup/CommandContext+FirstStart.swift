@@ -44,7 +44,7 @@ extension CommandContext {
         let firstStep = service.kind == .address ? service.kind.take : "start"
         let goal = options.check == nil ? firstStep : "\(firstStep) and pass its health check"
         let advice =
-            service.adviceForMissingServer(cluster: installation.paths.name).map { ". \($0)" } ?? ""
+            service.adviceAfterFailedCheck(cluster: installation.paths.name).map { ". \($0)" } ?? ""
         if !service.raftdArguments.isEmpty {
             console.printNotice("waiting for \(subject) to \(goal)")
         }

@@ -110,12 +110,14 @@ extension ServiceDefinition {
     /// Returns the advice of `init` after a failed check, if only the address moves.
     ///
     /// `--untried-check` would not help, because `init` still waits for the check to pass.
-    func adviceForMissingServer(cluster: String) -> String? {
+    func adviceAfterFailedCheck(cluster: String) -> String? {
         guard kind == .address, let check = options.check else { return nil }
         let settings = options.addresses.map {
             "net.\($0.address.family == .ipv6 ? "ipv6" : "ipv4").ip_nonlocal_bind=1"
         }
-        return "If your server binds the floating address, set the sysctl "
+        return "The check runs as the user raft, without your shell's environment, so it may lack "
+            + "a right, a file or a variable that you have. "
+            + "If instead your server binds the floating address, set the sysctl "
             + "\(settings.distinct.joined(separator: " and ")) on every machine, with sysctl -w "
             + "and in /etc/sysctl.d/raft.conf, and restart the server. "
             + "If it still cannot run before the address exists, run init without "

@@ -169,6 +169,8 @@ extension CommandReport {
     private var stateDescription: String {
         let standby = state == .idle ? waitingStandby : nil
         let word = standby?.rawValue ?? state.rawValue
+        // The finding below the table quotes the check's output.
+        if problem == .exited, failedCheck { return "failed its check" }
         if let problemDescription {
             return problem == .obstructed
                 ? "\(word): \(problemDescription)" : problemDescription

@@ -18,9 +18,11 @@ struct ExitDescription: Hashable, Sendable {
 
     init() {}
 
-    init(_ end: CommandEnd) {
+    /// Describes the end of a run, whose latest health check may have failed with `checkError`.
+    init(_ end: CommandEnd, checkError: String? = nil) {
         status = end.exit?.shellExitStatus
         reason = end.reason
+        if end.reason == .check { advice = checkError }
         if end.isInBackground { advice = "it goes into the background; start it in the foreground" }
         if !end.cause.isEmpty { advice = "it \(end.cause)" }
         unitFailure = end.unit.map {

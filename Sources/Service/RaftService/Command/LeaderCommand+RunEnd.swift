@@ -59,7 +59,7 @@ extension LeaderCommand {
             return nil
         }
         let reaction = reaction(under: policy, status: end.daemonExitStatus, at: step.now)
-        lastExit = ExitDescription(end)
+        lastExit = ExitDescription(end, checkError: check.runCondition.error)
         enterPhase(.backingOff, at: step.now)
         step.log(.commandEnded(settings, end, then: reaction))
         return reaction

@@ -233,7 +233,7 @@ extension HealthCheckResult {
     var failure: String? {
         guard case .failing(_, let failure, let output) = self else { return nil }
         return LogLine.describe(failure)
-            + (output.isEmpty ? "" : ": \(output.truncated(toBytes: 160))")
+            + (output.isEmpty ? "" : ": \(output.truncatedAtStart(toBytes: 160))")
     }
 }
 

@@ -40,7 +40,9 @@ extension CommandReport {
             ? exitDescription.withoutParentheses + reasonSuffix : problemDescription
     }
 
-    private var reasonSuffix: String { reason.map { ", \($0.printable)" } ?? "" }
+    private var reasonSuffix: String {
+        reason.map { "\(failedCheck ? ":" : ",") \($0.printable)" } ?? ""
+    }
 
     /// Advice in parentheses to append to a failure, which is empty unless the check has timed out.
     package var checkTimeoutNote: String {
