@@ -69,6 +69,20 @@ struct UnitRestartTests {
         play([(1, .awaitingRestart, 0, nil, 0)]) { $0.restartDelay = .zero }
     }
 
+    @Test(
+        "a crash ends the run if RestartSteps= has made the delay long, even after a healthy hour")
+    func grownDelay() {
+        let cases: [(delay: Int, failure: String?, limit: Int?)] = [
+            (5, "signal", 1), (4, "signal", nil), (300, nil, nil),
+        ]
+        for (delay, failure, expected) in cases {
+            let limit = play([(3_600, .awaitingRestart, 0, failure, failure == nil ? 0 : 1)]) {
+                $0.grownRestartDelay = .seconds(delay)
+            }
+            #expect(limit == expected)
+        }
+    }
+
     @Test("only a clean exit or a minute of activity ends a series of crashes")
     func series() {
         let cases: [(between: [Step], limit: Int?)] = [

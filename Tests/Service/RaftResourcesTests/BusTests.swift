@@ -72,6 +72,21 @@ struct BusTests {
             ("active", "", ["MainPID": 812], { $0.process = 812 }),
             ("active", "", ["NRestarts": 4], { $0.restarts = 4 }),
             ("active", "", ["RestartUSec": 100_000], { $0.restartDelay = .milliseconds(100) }),
+            ("active", "", ["RestartUSecNext": 300_000_000], { _ in }),
+            (
+                "activating", "auto-restart", ["RestartUSecNext": 300_000_000],
+                {
+                    $0.state = .awaitingRestart
+                    $0.grownRestartDelay = .seconds(300)
+                }
+            ),
+            (
+                "activating", "auto-restart", ["RestartUSec": 9_000, "RestartUSecNext": 9_000],
+                {
+                    $0.state = .awaitingRestart
+                    $0.restartDelay = .milliseconds(9)
+                }
+            ),
             ("active", "", ["Restart": "on-failure"], { $0.restartsOnlyAfterFailure = true }),
             (
                 "active", "", ["Restart": "on-failure", "RestartForceExitStatus": [[0], []]],

@@ -433,8 +433,11 @@ extension UnitController {
         let count = restartTrackers[index].update(with: unit, at: now)
         var end: CommandEnd?
         if let times = restartTrackers[index].countIfLimitReached {
-            end = unit.makeCommandEnd(
-                "ended \(times) times in a row", hasFailed: true, isAlone: isAlone)
+            let event =
+                times > 1
+                ? "ended \(times) times in a row"
+                : "ended, and RestartSteps= would have delayed its restart"
+            end = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
         } else if unit.state == .inactive && !unit.hasJob {
             let event = unit.failure.map { "failed (\($0))" } ?? "has stopped"
             end = unit.makeCommandEnd(

@@ -149,6 +149,9 @@ package struct UnitStatus: Hashable, Sendable {
     /// The unit's `RestartSec=`.
     package var restartDelay = Duration.zero
 
+    /// The delay of the restart that the unit awaits, if `RestartSteps=` has made it longer.
+    package var grownRestartDelay: Duration?
+
     /// Whether `Restart=` restarts the unit only after a failure, so that every restart indicates a
     /// crash.
     package var restartsOnlyAfterFailure = false

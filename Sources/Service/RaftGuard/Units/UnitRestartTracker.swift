@@ -21,7 +21,7 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// When the unit last became active or was restarted.
     private var lastStart: Instant?
     private var wasAwaitingRestart = false
-    private var hasLongDelay = false
+    private var crashLimit = UnitRestartTracker.limit
     private let hasHealthCheck: Bool
     /// Whether the health check has passed during the unit's latest run.
     private var hasPassedCheck = false
@@ -37,10 +37,7 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// A service that is a plain command needs the same time.
     static let stableRunDuration = Duration.seconds(60)
 
-    /// The shortest `RestartSec=` that counts as a long delay.
-    ///
-    /// If a unit has such a delay, the guard gives up on it after its second crash in a row,
-    /// instead of waiting for another restart.
+    /// The shortest delay before a restart that counts as long.
     static let longDelay = Duration.seconds(5)
 
     /// The length below which a run has not shown that the service works.
@@ -56,7 +53,6 @@ struct UnitRestartTracker: Hashable, Sendable {
     /// At the limit, the guard gives up on the unit instead of letting systemd restart it again.
     var countIfLimitReached: Int? {
         if restartTimes.count >= Self.limit { return Self.limit }
-        let crashLimit = hasLongDelay ? 2 : Self.limit
         return crashesInARow >= crashLimit ? crashesInARow : nil
     }
 
@@ -83,11 +79,20 @@ struct UnitRestartTracker: Hashable, Sendable {
         guard restarts > 0 else { return 0 }
 
         restartTimes += repeatElement(now, count: restarts)
-        hasLongDelay = status.restartDelay >= Self.longDelay
+        crashLimit = Self.crashLimit(for: status)
         let crashes = max(Self.countCrashes(among: restarts, status), uncheckedRuns, briefRuns)
         let isCleanExit = crashes == 0 && status.state == .awaitingRestart
         crashesInARow = isCleanExit ? 0 : crashesInARow + crashes
         return crashes
+    }
+
+    /// Returns after how many crashes in a row a spare is better than the wait for the next restart.
+    ///
+    /// A delay that has grown shows an earlier restart, however long ago. systemd does not shorten
+    /// it after a healthy run, so a crash once a week would otherwise cost the longest delay.
+    private static func crashLimit(for status: UnitStatus) -> Int {
+        if let delay = status.grownRestartDelay, delay >= longDelay { return 1 }
+        return status.restartDelay >= longDelay ? 2 : limit
     }
 
     /// Returns how many of the runs that have just ended never passed the health check.

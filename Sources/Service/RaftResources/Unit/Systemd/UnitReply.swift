@@ -110,8 +110,14 @@ extension UnitStatus {
         self.init("\(unit)", state.runState, hasJob: state.hasJob)
         process = UInt32(truncatingIfNeeded: property("MainPID").number)
         restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
-        let delay = min(property("RestartUSec").number, UInt64(Int64.max))
-        restartDelay = .microseconds(delay)
+        func duration(_ name: String) -> Duration {
+            .microseconds(min(property(name).number, UInt64(Int64.max)))
+        }
+        restartDelay = duration("RestartUSec")
+        // systemd before 254 lacks this property. In any other state, it is about a later crash.
+        if state.runState == .awaitingRestart, duration("RestartUSecNext") > restartDelay {
+            grownRestartDelay = duration("RestartUSecNext")
+        }
         let afterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
         let forcesRestarts = property("RestartForceExitStatus").list.contains { !$0.list.isEmpty }
         restartsOnlyAfterFailure =

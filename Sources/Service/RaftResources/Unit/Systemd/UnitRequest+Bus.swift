@@ -31,7 +31,8 @@ extension UnitRequest {
             ]
                 + callsToReadProperties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
                 + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
-                + callsToReadProperties(["RestartForceExitStatus", "RuntimeMaxUSec"])
+                + callsToReadProperties(["RestartUSecNext", "RestartForceExitStatus"])
+                + callsToReadProperties(["RuntimeMaxUSec"])
                 + callsToReadProperties(UnitObservation.properties)
                 + callsToReadProperties(UnitTraits.properties)
         case .stop(let resets):
