@@ -204,8 +204,11 @@ extension Guard {
         case .idle, .starting: break
         case .running(let run, let schedule):
             superviseRunningService(run, schedule, at: now, &actions)
-        case .terminating(let run, let reason, let killAt):
+        case .terminating(var run, let reason, let killAt):
             if now >= min(killAt, latestKillTime(of: run)) {
+                // A longer stop timeout would not have helped against the end of the lease.
+                let isStopTimeout = killAt <= latestKillTime(of: run)
+                run.hasStopTimedOut = isStopTimeout && !units.areOnlySparedUnitsLeft
                 beginKillingService(run, because: reason, at: now, &actions)
             }
         case .killing(let run, let reason, let next, let interval) where now >= next:

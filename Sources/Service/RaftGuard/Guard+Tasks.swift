@@ -150,9 +150,10 @@ extension Guard {
         case .idle, .starting, .running, .terminating, .cleaning: return
         }
         releaseAddress(&actions)
-        let end = CommandEnd(
+        var end = CommandEnd(
             run.exit, because: reason, leavingOthers: run.hasLeftProcessesRunning,
             cause: run.endCause, unit: run.endedUnit)
+        end.hasStopTimedOut = run.hasStopTimedOut && reason == .ordered
         guard plan.hasCleanup, !run.skipsCleanup else { return finishRun(run, end, &actions) }
         phase = .cleaning(run, end, limit: now + GuardPlan.cleanupTimeout)
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]

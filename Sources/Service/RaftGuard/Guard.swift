@@ -118,6 +118,8 @@ package struct Guard: Hashable, Sendable {
         var endedUnit: CommandEnd.UnitEnd?
         /// Whether the main process exited successfully but left other processes running.
         var hasLeftProcessesRunning = false
+        /// Whether the guard or systemd has killed the service, because it took too long to stop.
+        var hasStopTimedOut = false
         /// When to check next whether a signal such as SIGSTOP has suspended a process of the
         /// command.
         var nextSuspensionCheck = Instant.zero

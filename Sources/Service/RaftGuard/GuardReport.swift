@@ -176,6 +176,7 @@ extension GuardReport: GuardMessage {
 private func encodedWords(for end: CommandEnd) -> String {
     "\(end.reason.rawValue) \(encodedWord(end.exit))"
         + (end.leftProcessesRunning ? " leaving-others" : "")
+        + (end.hasStopTimedOut ? " timed-out" : "")
         + encodedWords(for: end.unit)
         + (end.cause.isEmpty ? "" : " \(encodedWord(end.cause))")
 }
@@ -217,6 +218,8 @@ extension WordScanner {
         else { return nil }
         let leavesOthers = peek == "leaving-others"
         if leavesOthers { _ = next() }
+        let hasStopTimedOut = peek == "timed-out"
+        if hasStopTimedOut { _ = next() }
         var unit: CommandEnd.UnitEnd?
         if peek == "unit" {
             _ = next()
@@ -229,8 +232,9 @@ extension WordScanner {
                 name: name, event: event, isPlainExit: flag == 1, isClean: isClean)
         }
         guard let cause = isAtEnd ? "" : readText() else { return nil }
-        let result = CommandEnd(
+        var result = CommandEnd(
             exit, because: reason, leavingOthers: leavesOthers, cause: cause, unit: unit)
+        result.hasStopTimedOut = hasStopTimedOut
         return (Term(term), result)
     }
 

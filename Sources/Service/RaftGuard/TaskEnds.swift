@@ -79,6 +79,9 @@ package struct CommandEnd: Hashable, Sendable {
     /// The systemd unit that ended the run, or `nil` if the run ended in another way.
     package let unit: UnitEnd?
 
+    /// Whether the service was killed after an order to stop, because its stop timeout was over.
+    package var hasStopTimedOut = false
+
     /// How a systemd unit of the service has ended.
     package struct UnitEnd: Hashable, Sendable {
         package let name: String

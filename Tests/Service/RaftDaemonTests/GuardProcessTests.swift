@@ -81,7 +81,9 @@ struct GuardProcessTests {
             let reports = try Self.reports(
                 "trap '' TERM; touch ready; while :; do sleep 0.01; done", in: directory,
                 daemon: Self.waitUntilReady + "echo \(stop) >&3; echo quit >&3")
-            #expect(Self.end(reports) == CommandEnd(.signal(9), because: .ordered))
+            var end = CommandEnd(.signal(9), because: .ordered)
+            end.hasStopTimedOut = true
+            #expect(Self.end(reports) == end)
         }
     }
 

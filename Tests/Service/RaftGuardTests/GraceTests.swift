@@ -40,7 +40,9 @@ struct GraceTests {
         rig.handle(.taskEnded(.command, .signal(15)))
         rig.advance(to: 500)
         #expect(rig.killAllTimes == [500])
-        #expect(rig.handle(.descendantsGone) == [end(.signal(15), .ordered)])
+        let report = GuardReport.ended(Term(7), .afterStopTimeout(.signal(15)))
+        #expect(rig.handle(.descendantsGone) == [.report(report)])
+        #expect(GuardReport(line: report.line[...]) == report)
     }
 
     @Test(
@@ -53,6 +55,8 @@ struct GraceTests {
         rig.handle(.taskEnded(.command, .signal(15)))
         rig.advance(to: 290)
         #expect(rig.killAllTimes == [290])
+        // The stop timeout is not to blame.
+        #expect(rig.handle(.descendantsGone) == [end(.signal(15), .ordered)])
     }
 
     @Test(
@@ -108,7 +112,8 @@ struct GraceTests {
         #expect(rig.handle(.taskEnded(.command, .status(0))) == [.terminateAll])
         rig.advance(to: 500)
         #expect(rig.killAllTimes == [500])
-        #expect(rig.handle(.descendantsGone) == [end(.status(0), .ordered)])
+        let end = CommandEnd.afterStopTimeout(.status(0))
+        #expect(rig.handle(.descendantsGone) == [.report(.ended(Term(7), end))])
     }
 
     @Test("a stop order also kills a health check that is running")

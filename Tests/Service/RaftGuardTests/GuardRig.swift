@@ -94,6 +94,15 @@ struct GuardRig {
 /// Returns the instant at this many milliseconds on the machine's clock.
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
 
+extension CommandEnd {
+    /// Returns the end of a service that was ordered to stop, and killed at its stop timeout.
+    static func afterStopTimeout(_ exit: ProcessEnd) -> CommandEnd {
+        var end = CommandEnd(exit, because: .ordered)
+        end.hasStopTimedOut = true
+        return end
+    }
+}
+
 extension LastWill {
     /// Returns a last will that is sent to peer 2 after 0 and 5 ms, and to peer 3 after 40 ms.
     ///

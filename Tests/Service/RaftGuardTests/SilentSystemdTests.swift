@@ -57,7 +57,7 @@ struct SilentSystemdTests {
             case .starting, .activating, .running:
                 CommandEnd(nil, because: .silentSystemd, cause: cause)
             case .stopping: CommandEnd(.status(0), because: .ordered)
-            case .killing: CommandEnd(.signal(9), because: .ordered)
+            case .killing: CommandEnd.afterStopTimeout(.signal(9))
             }
         #expect(rig.handle(.taskEnded(.cleanup, .status(0))) == [.report(.ended(Term(7), end))])
     }

@@ -99,7 +99,7 @@ struct UnitKillTests {
         #expect(rig.order(.stop(by: instant(100))) == [.unit(.shutGate), .unit(request)])
         rig.advance(to: isLate ? 100 : 99)
         finishKill(mayHaveLeftWork: false)
-        let end = CommandEnd(isLate ? .signal(9) : .status(0), because: .ordered)
+        let end = isLate ? .afterStopTimeout(.signal(9)) : CommandEnd(.status(0), because: .ordered)
         #expect(rig.timeline.last?.action == .report(.ended(Term(7), end)))
     }
 }

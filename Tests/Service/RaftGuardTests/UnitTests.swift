@@ -143,6 +143,7 @@ import Testing
         rig.advance(to: 5_000)
         #expect(rig.subject.isBusy)
         #expect(rig.time(of: .report(.lingers(Term(7)))) == nil)
+        #expect(rig.subject.run?.hasStopTimedOut == false)
     }
 
     @Test("a unit restart that systemd has queued but not yet run is not counted twice")
@@ -150,6 +151,20 @@ import Testing
         reportStatus(.active, restarts: 1)
         reportStatus(.awaitingRestart, hasJob: true, restarts: 2)
         #expect(!isStopping)
+    }
+
+    @Test(
+        "a unit that systemd kills after its TimeoutStopSec= is reported as killed",
+        arguments: [nil, "exit-code", "timeout"])
+    mutating func stopTimeout(failure: String?) {
+        rig.order(.stop(by: instant(100_000)))
+        var status = UnitStatus("app.service", .inactive)
+        status.failure = failure
+        rig.handle(.unit(.replied([status])))
+        rig.handle(.unit(.killed(isEmpty: true)))
+        var end = CommandEnd(.status(0), because: .ordered)
+        end.hasStopTimedOut = failure == "timeout"
+        #expect(rig.handle(.descendantsGone) == [.report(.ended(Term(7), end))])
     }
 
     @Test("a unit that stops because the machine is shutting down is reported with that reason")

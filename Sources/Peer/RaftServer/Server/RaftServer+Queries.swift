@@ -344,6 +344,7 @@ extension StateReport {
             $0.suggestedElectionTimeout = nil
             $0.command?.interruptions = nil
             $0.command?.suggestedElectionTimeout = nil
+            $0.command?.killedTerm = nil
         },
         {
             $0.reloadError = $0.reloadError.map { _ in "" }

@@ -128,6 +128,10 @@ package struct CommandReport: Hashable, Sendable {
     /// The service is then not at fault, although ``lastStatus`` shows a kill.
     package var hasLostGuard = false
 
+    /// The latest term whose last run on this peer was killed, because it took too long to obey an
+    /// order to stop.
+    package var killedTerm: Term?
+
     /// Whether the health check that is failing now, or that stopped the last run, took longer than
     /// `--check-timeout`.
     package var hasCheckTimedOut = false
@@ -259,6 +263,7 @@ extension CommandReport: WireObject {
         startDoubt = try fields.textIfPresent("doubt")
         failedCheck = try fields.flagIfPresent("failedCheck")
         hasLostGuard = try fields.flagIfPresent("lostGuard")
+        killedTerm = try fields.numberIfPresent("killedTerm")
         hasCheckTimedOut = try fields.flagIfPresent("slowCheck")
         interruptions = try fields.numberIfPresent("interruptions")
         suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
@@ -299,6 +304,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(startDoubt, "doubt")
         fields.writeIfSet(failedCheck, "failedCheck")
         fields.writeIfSet(hasLostGuard, "lostGuard")
+        try fields.writeIfPresent(killedTerm, "killedTerm")
         fields.writeIfSet(hasCheckTimedOut, "slowCheck")
         try fields.writeIfPresent(interruptions, "interruptions")
         try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")

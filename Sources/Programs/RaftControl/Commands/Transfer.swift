@@ -21,8 +21,9 @@ extension Command {
             explanation: """
                 Moves the leadership, and the service with it, to another peer. It waits for the
                 outcome and prints the new leader. Without --timeout, it waits as long as the
-                service takes to stop. Exits with 1 if the leadership did not move, or moved to a
-                different peer than --to names.
+                service takes to stop. It warns if the service did not stop in time, and was killed.
+                Exits with 1 if the leadership did not move, or moved to a different peer than --to
+                names.
 
                 Without --to, it refuses to stop a working service if every other machine is known
                 to be unable to start it. It does not wait to see whether the service works after
@@ -54,6 +55,7 @@ extension Command {
             return .done
         }
         if target == nil, view.serviceName != nil { try context.requireAbleSuccessor(client) }
+        defer { if view.serviceName != nil { context.warnIfKilled(under: old, view, client) } }
         let start = Instant.now
         let new: LeaderAndTerm
         do {
@@ -102,6 +104,17 @@ extension CommandContext {
             silence.peers.contains(where: ids.contains)
         else { return error }
         return CommandError("\(error); \(verdict.text(of: silence))", status: error.status)
+    }
+
+    /// Prints a warning if the hand-over has killed the service on the `old` leader.
+    fileprivate func warnIfKilled(
+        under old: LeaderAndTerm, _ view: ClusterView, _ client: ClusterClient
+    ) {
+        let context = withFreshDeadline(atMost: .milliseconds(500))
+        guard let report = try? context.fetchState(of: old.leader, client),
+            report.command?.killedTerm == old.term
+        else { return }
+        console.printNotice(view.killWarning(for: report))
     }
 
     /// Prints a warning if a peer with a higher priority will take over from the new leader.

@@ -41,6 +41,7 @@ extension Guard {
         if event == .mainProcessEnded, hasReportedSilence {
             actions.append(.report(.mainProcessEnded))
         }
+        if units.hasStopTimedOut { updateRun { $0.hasStopTimedOut = true } }
         if stateChange == .gone, units.mayHaveLeftWork {
             keepLeaseInUse()
             actions.append(.report(.workMayRemain))

@@ -112,6 +112,8 @@ package struct UnitController: Hashable, Sendable {
     private(set) var mayHaveLeftWork = false
     /// Whether processes were killed before systemd had finished stopping the units.
     private(set) var hasCutStopShort = false
+    /// Whether systemd has killed an active unit, because its `TimeoutStopSec=` was over.
+    private(set) var hasStopTimedOut = false
     /// Whether the operator has paused the peer.
     ///
     /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
@@ -353,6 +355,8 @@ extension UnitController {
     /// Handles the status of units that are being stopped, and moves on to the final kill once all
     /// of them are inactive.
     private mutating func handleStatusWhileStopping(_ units: [UnitStatus], at now: Instant) {
+        // In a unit that was not active, the timeout may be that of its last start.
+        if areActive, units.contains(where: { $0.failure == "timeout" }) { hasStopTimedOut = true }
         let remaining = units.filter { $0.state != .inactive }
         areOnlySparedUnitsLeft = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
         let deadlocked = stalledStopDetector.update(with: remaining, at: now)

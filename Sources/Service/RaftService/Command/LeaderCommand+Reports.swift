@@ -140,6 +140,7 @@ extension LeaderCommand {
         self.run?.process = process == 0 ? nil : process
         guard !run.isStandby else { return step.log(.standbyStarted(settings.name, process)) }
         self.run?.isLeaseConfirmed = true
+        if killedTerm == run.term { killedTerm = nil }
         // The service runs on this machine again, so the earlier clean-up is obsolete. The end of
         // this run has its own clean-up.
         failedCleanup = nil

@@ -49,6 +49,7 @@ extension LeaderCommand {
         assert(!run.isStandby || !outcome.counts(as: .interruption), "a standby has no lease")
         hasLastRunEndedWhileActive = run.stage != .starting
         loggedStartFailure = nil
+        if end.hasStopTimedOut, !run.isStandby { killedTerm = run.term }
         if outcome.counts(as: .interruption) { interruptions.recordInterruption(of: run) }
 
         let policy = exitPolicy(after: outcome)

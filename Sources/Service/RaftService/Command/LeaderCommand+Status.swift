@@ -109,6 +109,7 @@ extension LeaderCommand {
 
     private func addEarlierRuns(to report: inout CommandReport, at now: Instant) {
         report.failedCheck = lastExit.reason == .check
+        report.killedTerm = killedTerm
         if let run {
             report.failures = history.consecutiveFailures(runningSince: run.startOrderTime, at: now)
         }

@@ -50,6 +50,8 @@ struct LeaderCommand: Hashable, Sendable {
     var history: RunHistory
     var check: HealthCheckState
     var lastExit = ExitDescription()
+    /// The latest term whose last run on this peer was killed at its stop timeout.
+    var killedTerm: Term?
     /// The start failure that was logged last, so that retries do not log the same failure again.
     var loggedStartFailure: StartFailure?
     var interruptions = LeaseExpiryTracker()

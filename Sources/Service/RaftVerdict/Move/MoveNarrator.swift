@@ -1,12 +1,15 @@
 internal import Raft
 internal import RaftCommandLine
 package import RaftClient
-internal import RaftWire
+package import RaftWire
 
 /// Puts the steps of a `ServiceMove` into words.
 package struct MoveNarrator {
     private var lastStep: String?
     private var reportedFailures = 0
+
+    /// The earliest term whose killed run would be new to the user, or `nil` before the first view.
+    private var firstUnreportedTerm: Term?
 
     package init() {}
 
@@ -14,11 +17,22 @@ package struct MoveNarrator {
     package mutating func newLines(about move: ServiceMove, _ view: ClusterView) -> [String] {
         var lines = move.failedRuns.dropFirst(reportedFailures).map { $0.sentence(in: view) }
         reportedFailures += lines.count
+        lines = newKillWarnings(in: view) + lines
         if let step = Self.describeStep(of: move, view), step != lastStep {
             lines.append(step)
             lastStep = step
         }
         return lines
+    }
+
+    private mutating func newKillWarnings(in view: ClusterView) -> [String] {
+        firstUnreportedTerm = firstUnreportedTerm ?? view.reports.map(\.term).max()
+        guard let first = firstUnreportedTerm else { return [] }
+        let killed = view.reports.filter { $0.command?.killedTerm.map { $0 >= first } == true }
+        if let last = killed.compactMap(\.command?.killedTerm).max() {
+            firstUnreportedTerm = last.next
+        }
+        return killed.map(view.killWarning)
     }
 
     private static func describeStep(of move: ServiceMove, _ view: ClusterView) -> String? {
@@ -48,6 +62,19 @@ package struct MoveNarrator {
             }
         default: return nil
         }
+    }
+}
+
+extension ClusterView {
+    /// Returns the warning for a peer on which a move has killed the service.
+    package func killWarning(for peer: StateReport) -> String {
+        let option = isInstalled ? "--grace with raftctl update" : "--grace"
+        let advice =
+            peer.command?.unit == nil
+            ? "raise \(option)"
+            : "raise TimeoutStopSec= in its unit, and --grace if you have set that"
+        return "warning: the service on \(machines.namesJoinedByAnd([peer.id])) did not stop in "
+            + "time, and was killed: if it needs longer, \(advice)"
     }
 }
 

@@ -81,8 +81,9 @@ extension RealProcesses {
                 "trap '' TERM; echo $$ >$0/command; while :; do sleep 1; done")
             let processes = try stage.start(writing: "command")
             try stage.order(.stop(by: .now + .milliseconds(100)))
-            let end = GuardReport.ended(Term(7), CommandEnd(.signal(9), because: .ordered))
-            try stage.wait(for: "the end") { $0.reports.last == end }
+            var end = CommandEnd(.signal(9), because: .ordered)
+            end.hasStopTimedOut = true
+            try stage.wait(for: "the end") { $0.reports.last == .ended(Term(7), end) }
             expectGone(processes)
         }
 

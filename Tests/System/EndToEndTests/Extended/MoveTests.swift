@@ -6,7 +6,7 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("Signals and pauses during a drain")
+    @Suite("Signals, pauses and kills during a move")
     struct MoveTests {
         @Test(
             "SIGINT and SIGTERM lift an unfinished drain, and SIGHUP does not end it", .long,
@@ -40,6 +40,28 @@ extension RealProcesses {
             #expect(drain.error.contains("asking peer \(leader) to hand over"))
             let state = try CompletedProgram(raftctl, ["state"] + options)
             #expect(state.output.contains("is drained") == isIgnored)
+        }
+
+        @Test(
+            "a transfer warns only if it kills the service, and succeeds either way", .long,
+            arguments: [false, true])
+        func killDuringTransfer(ignoresSignal: Bool) throws {
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
+            let trap = ignoresSignal ? "trap '' TERM; " : ""
+            plan.arguments = [
+                "--grace", "1s", "--", "/bin/sh", "-c", "\(trap)pwd >ready; exec sleep 600",
+            ]
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
+            _ = try cluster.waitForCondition("the service", upTo: .seconds(10)) { _ -> String? in
+                cluster.directory.read("ready")
+            }
+            let transfer = try CompletedProgram(
+                raftctl, ["transfer", "--config", cluster.configurationPath, "--timeout", "20s"])
+            #expect(transfer.exit == .status(0), "\(transfer.error)")
+            #expect(transfer.error.contains("raise --grace") == ignoresSignal)
         }
 
         @Test("a drain yields to a pause of the successor, and stays in force", .long)
