@@ -14,6 +14,8 @@ extension Guard {
         if case .killing = phase { false } else { daemonState == .alive }
     }
 
+    private var isServiceRunning: Bool { if case .running = phase { true } else { false } }
+
     var machineCheckDeadline: Instant? { mayCheckMachine ? machineChecks?.deadline : nil }
 
     /// Turns the health checks of the machine on or off, and kills a check that is still running.
@@ -34,8 +36,7 @@ extension Guard {
             discardMachineCheck(at: now, &actions)
         }
         machineChecks?.setMachineChecksPaused(isPaused, at: now)
-        // A pause also ends when another peer leads, and a spare has no clients.
-        if !isPaused, run != nil { machineChecks?.beginExtraChecks(at: now) }
+        if !isPaused { machineChecks?.beginExtraChecks(at: now) }
     }
 
     private mutating func discardMachineCheck(at now: Instant, _ actions: inout [GuardAction]) {
@@ -51,6 +52,8 @@ extension Guard {
     }
 
     mutating func advanceMachineChecks(at now: Instant, _ actions: inout [GuardAction]) {
+        // A spare has no clients, so nobody waits for its pass.
+        if !isServiceRunning { machineChecks?.endExtraChecks() }
         guard mayCheckMachine else { return discardMachineCheck(at: now, &actions) }
         switch machineChecks?.advance(at: now) {
         case .start: actions.append(.spawn(.check, run?.term ?? .zero))

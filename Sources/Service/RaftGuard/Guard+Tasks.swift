@@ -18,6 +18,7 @@ extension Guard {
         let check = needsOwnChecks ? plan.check : nil
         phase = .running(run, check.map { HealthCheckSchedule($0, from: now) })
         if check != nil { restartHealthChecks(at: now) }
+        machineChecks?.beginExtraChecks(at: now)
         updateRun { run in
             run.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval
             run.process = process

@@ -193,8 +193,8 @@ extension GuardPlan {
 
 /// The timing and the failure limit of the service's health check.
 package struct HealthCheckPlan: Hashable, Sendable {
-    /// How long the guard and `raftctl resume` look for an early pass under `--check-on all`.
-    package static let extraChecksAfterResume = Duration.seconds(2)
+    /// How long extra checks follow each other quickly, and `raftctl resume` waits for their pass.
+    package static let quickChecksTime = Duration.seconds(2)
 
     /// The interval between two checks.
     package let interval: Duration

@@ -17,6 +17,10 @@ internal import Raft
 /// - The check at 5 s passes, which ends the grace period.
 /// - If the server then breaks, the checks at 6, 7 and 8 s count, and the guard stops the server at
 ///   8 s. If `keepFullGracePeriod()` had been called, only the failures from 10 s on would count.
+///
+/// *Extra checks* between the regular ones look for the first pass, so that `raftctl drain` does not
+/// have to wait for a long interval. They decide nothing: their failures are ignored, their pass
+/// does not end the grace period, and they are killed when a regular check is due.
 struct HealthCheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         /// No check is running, and the next one starts at `until`.
@@ -41,24 +45,30 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Whether the checks of the machine go on during a pause, in which no failure counts.
     private(set) var isOnlyObserving = false
     private var phase: Phase
-    /// When the next health check is due, if the checks run at a fixed rate (`--check-on all`).
+    /// Whether the checks test the machine (`--check-on all`), and not a run of the service.
+    private let isOfMachine: Bool
+    /// When the next regular check is due.
     ///
-    /// Otherwise the value is `nil`, and each check starts one interval after the previous one has
-    /// ended.
-    private var nextFixedRateStart: Instant?
+    /// That is one interval after the previous one has started if it tests the machine, and
+    /// otherwise one interval after its end.
+    private var nextRegularStart: Instant
     private var consecutiveFailures: UInt32 = 0
     private var lastCheckStart = Instant.zero
     private var hasUnreportedFailure = false
 
-    /// Until when extra checks may start, which look for a pass right after `raftctl resume`.
-    private var extraChecksEnd = Instant.zero
+    /// When extra checks may start, or `nil` if none is needed.
+    private var extraChecksPeriod: Range<Instant>?
+    /// Whether the latest check is an extra one.
     private var isExtraCheck = false
-    private static let extraCheckInterval = Duration.milliseconds(200)
+
+    /// The time between two extra checks, which is shorter during `HealthCheckPlan.quickChecksTime`.
+    private static let extraCheckInterval = Duration.seconds(1)
+    private static let quickCheckInterval = Duration.milliseconds(200)
 
     /// Whether the last result that was reported to `raftd` is a pass.
     private var isPassing = false
 
-    /// Whether a check has passed since the grace period began, which normally ends that period.
+    /// Whether a regular check has passed since the grace period began, which normally ends it.
     private(set) var hasPassed = false
 
     /// Whether the grace period lasts its full length, even if a check passes.
@@ -109,7 +119,9 @@ struct HealthCheckSchedule: Hashable, Sendable {
     init(_ plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
         graceEndTime = now + plan.startupGrace
-        phase = .waiting(until: now + plan.interval)
+        isOfMachine = false
+        nextRegularStart = now + plan.interval
+        phase = .waiting(until: nextRegularStart)
     }
 
     /// Creates the schedule for checks that test the machine whether or not it leads (`--check-on
@@ -120,7 +132,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     init(ofMachine plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
         graceEndTime = now
-        nextFixedRateStart = now
+        isOfMachine = true
+        nextRegularStart = now
         phase = .waiting(until: now)
     }
 
@@ -138,7 +151,13 @@ struct HealthCheckSchedule: Hashable, Sendable {
         isOutdated = isRunning
         keepsFullGracePeriod = false
         graceEndTime = now + plan.startupGrace
-        if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
+        nextRegularStart = now + plan.interval
+        endExtraChecks()
+        if case .killed = phase, isExtraCheck { markKilled(at: now) }
+        // With the default interval, a run's regular checks come as often as extra ones would.
+        if !isOfMachine, !isDisabled, !isPassing, plan.interval > Self.extraCheckInterval {
+            beginExtraChecks(at: now)
+        }
     }
 
     /// Begins or ends a pause for the checks of `--check-on all`.
@@ -146,19 +165,22 @@ struct HealthCheckSchedule: Hashable, Sendable {
         isOnlyObserving = isPaused && !plan.runsAsRoot
         guard !isOnlyObserving else { return }
         restart(isDisabled: isPaused, at: now)
-        nextFixedRateStart = now + plan.interval
         // `raftd` needs a new pass before it calls this peer ready.
         isPassing = false
     }
 
-    /// Checks at once, and briefly repeats that until a check passes, without moving a regular check.
+    /// Checks at once, and repeats that until a check that has begun from now on passes.
     ///
-    /// With `--check-interval 5s`, a server that the operator has just started would otherwise be
-    /// reported as down for 5 s. It may still be starting, so an extra failure is ignored, and an
-    /// extra pass does not end the grace period.
+    /// That pass is reported even if the previous check has passed too.
     mutating func beginExtraChecks(at now: Instant) {
-        extraChecksEnd = now + HealthCheckPlan.extraChecksAfterResume
+        isPassing = false
+        extraChecksPeriod = now..<now + plan.longestStart
         if case .waiting = phase { phase = .waiting(until: now) }
+    }
+
+    mutating func endExtraChecks() {
+        extraChecksPeriod = nil
+        if case .waiting = phase { phase = .waiting(until: nextRegularStart) }
     }
 
     /// Makes the current grace period last its full length, even if a check passes.
@@ -167,7 +189,13 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// Ignores the result of the running check, which the guard is killing for a reason other than
     /// a timeout.
     mutating func discardRunningCheck(at now: Instant) {
-        if isRunning { phase = .killed(next: now + plan.interval) }
+        if isRunning { markKilled(at: now) }
+    }
+
+    private mutating func markKilled(at now: Instant) {
+        // An extra check that cannot be killed counts when the regular one would have timed out.
+        let regularLimit = isExtraCheck ? nextRegularStart + plan.timeout : now
+        phase = .killed(next: max(now + plan.interval, regularLimit))
     }
 
     /// When `advance(at:)` has to be called next.
@@ -197,9 +225,9 @@ struct HealthCheckSchedule: Hashable, Sendable {
             startCheck(at: now)
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
-            // An extra check that cannot be killed counts when the regular one would have timed out.
-            let regularLimit = isExtraCheck ? nextFixedRateStart.map { $0 + plan.timeout } : nil
-            phase = .killed(next: max(now + plan.interval, regularLimit ?? now))
+            // A check that has survived its kill takes the place of the next regular one.
+            if !isRunning { isExtraCheck = false }
+            markKilled(at: now)
             return .kill(recordFailure(.tookTooLong, at: now))
         case .waiting, .running, .killed: return .nothing
         }
@@ -207,13 +235,11 @@ struct HealthCheckSchedule: Hashable, Sendable {
 
     private mutating func startCheck(at now: Instant) {
         var limit = now + plan.timeout
-        if let regularStart = nextFixedRateStart {
-            isExtraCheck = now < regularStart
-            if isExtraCheck {
-                limit = min(limit, regularStart)
-            } else {
-                nextFixedRateStart = now + plan.interval
-            }
+        isExtraCheck = now < nextRegularStart
+        if isExtraCheck {
+            limit = min(limit, nextRegularStart)
+        } else if isOfMachine {
+            nextRegularStart = now + plan.interval
         }
         phase = .running(timeoutAt: limit, nextWakeUp: now + wakeUpInterval)
         lastCheckStart = now
@@ -221,10 +247,17 @@ struct HealthCheckSchedule: Hashable, Sendable {
         isOutdated = false
     }
 
-    private func nextStart(after now: Instant) -> Instant {
-        let regular = nextFixedRateStart ?? now + plan.interval
-        let extra = now + Self.extraCheckInterval
-        return extra < extraChecksEnd ? min(extra, regular) : regular
+    private mutating func scheduleNextCheck(after now: Instant) {
+        if !isOfMachine, !isExtraCheck { nextRegularStart = now + plan.interval }
+        phase = .waiting(until: nextRegularStart.orEarlier(nextExtraStart(after: now)))
+    }
+
+    private func nextExtraStart(after now: Instant) -> Instant? {
+        guard let period = extraChecksPeriod, now < period.upperBound else { return nil }
+        guard lastCheckStart >= period.lowerBound else { return now }
+        let soon = now + Self.quickCheckInterval
+        let isQuick = soon < period.lowerBound + HealthCheckPlan.quickChecksTime
+        return isQuick ? soon : now + Self.extraCheckInterval
     }
 
     /// Detects a suspension of the machine, which shows as a wake-up that is much later than
@@ -241,7 +274,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     ///
     /// - Returns: The result to report to `raftd`, or `nil` if there is nothing to report.
     mutating func recordCheckEnd(_ failure: TaskFailure?, at now: Instant) -> HealthCheckResult? {
-        defer { phase = .waiting(until: nextStart(after: now)) }
+        defer { scheduleNextCheck(after: now) }
         // The guard has killed this check, so its exit status says nothing about the service.
         if case .killed = phase { return nil }
         guard let failure else {
@@ -267,13 +300,12 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private mutating func recordFailure(_ failure: TaskFailure, at now: Instant)
         -> HealthCheckResult?
     {
-        defer { isExtraCheck = false }
         guard !isDisabled, !isExtraCheck else { return nil }
         hasUnreportedFailure = !isOutdated
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
         // Under `--check-on all`, nothing is starting, so clients feel even these failures.
-        if isOnlyObserving || (isInGrace && nextFixedRateStart != nil) {
+        if isOnlyObserving || (isInGrace && isOfMachine) {
             isPassing = false
             return .uncounted(failure)
         }
@@ -294,12 +326,14 @@ struct HealthCheckSchedule: Hashable, Sendable {
     /// The result is the report for `raftd`, or `nil` if `raftd` already knows that the check
     /// passes.
     private mutating func recordPass() -> HealthCheckResult? {
-        let wasPassing = isPassing
-        isPassing = true
-        extraChecksEnd = .zero
         if !isExtraCheck { hasPassed = true }
         consecutiveFailures = 0
         excusedFailures = 0
+        // `raftd` must not take a check from before the move for the pass that it awaits.
+        if let period = extraChecksPeriod, lastCheckStart < period.lowerBound { return nil }
+        extraChecksPeriod = nil
+        let wasPassing = isPassing
+        isPassing = true
         return wasPassing ? nil : .passing
     }
 }

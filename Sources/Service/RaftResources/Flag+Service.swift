@@ -60,7 +60,9 @@ extension Flag {
     package static let checkInterval = Flag(
         "--check-interval", .required("TIME"),
         "how long to wait after one health check before starting the next (default 1s). With "
-            + "--check-on all, the time counts from the start of the previous check")
+            + "--check-on all, the time counts from the start of the previous check. Until the "
+            + "first pass after a move or a start, extra checks may run in between, but do not count"
+    )
     package static let checkTimeout = Flag(
         "--check-timeout", .required("TIME"),
         "how long the health check may take before it counts as failed (default 1s)")

@@ -62,9 +62,21 @@ struct DefectTests {
         #expect(run.cluster.violations == [])
     }
 
-    private func addressOnlyCluster() -> SimulatedOperator {
-        var settings = Settings(peers: 3, seed: 1)
-        let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
+    @Test(
+        "with a long check interval, a drain does not trust a pass from before the move",
+        arguments: 1...8 as ClosedRange<UInt64>)
+    func drainWithLongInterval(seed: UInt64) throws {
+        var run = addressOnlyCluster(HealthCheckPlan(interval: .seconds(10)), seed: seed)
+        run.cluster.run(for: .seconds(3))
+        run.verifyDrain(of: try #require(run.serviceHost))
+        #expect(run.cluster.violations == [])
+    }
+
+    private func addressOnlyCluster(_ check: HealthCheckPlan = HealthCheckPlan(), seed: UInt64 = 1)
+        -> SimulatedOperator
+    {
+        var settings = Settings(peers: 3, seed: seed)
+        let plan = GuardPlan(check: check, service: .nothing, holdsAddress: true)
         settings.hasGuards = true
         settings.command = CommandSettings(name: "address", exitPolicy: .resign, plan: plan)
         settings.command?.checkScope = .all

@@ -20,14 +20,15 @@ import Testing
     )
     func fixedRate() {
         var rig = holder()
+        rig.handle(.taskEnded(.check, .status(0)))
         for count in UInt32(1)...4 {
-            rig.advance(to: UInt64(count) * 1_000 - 300)
+            rig.advance(to: UInt64(count) * 1_000 + 700)
             #expect(
                 rig.handle(.taskEnded(.check, .status(7)))
                     == [.report(.checked(.failing(inARow: count, .ended(.status(7)))))])
         }
         let starts = rig.timeline.filter { $0.action == .spawn(.check, Term(7)) }
-        #expect(starts.map(\.at) == [1_000, 2_000, 3_000])
+        #expect(starts.map(\.at) == [1_000, 2_000, 3_000, 4_000])
     }
 
     @Test(
@@ -97,7 +98,7 @@ import Testing
         rig.order(.pause(true))
         rig.advance(to: 500)
         #expect(rig.order(.pause(false)) == [.kill(.check)])
-        #expect(rig.handle(.taskEnded(.check, .signal(9))) == [])
+        #expect(rig.handle(.taskEnded(.check, .signal(9))) == [.spawn(.check, Term(7))])
         // The extra check hangs too.
         rig.advance(to: 1_500)
         #expect(rig.timeline.last == .init(at: 1_500, action: .kill(.check)))
@@ -113,10 +114,12 @@ import Testing
         return rig
     }
 
-    @Test("after resume, the check is repeated for 2 s, and those failures are ignored")
+    @Test(
+        "after resume, the check is repeated quickly for 2 s and then every second, and those failures are ignored"
+    )
     func extraFailures() {
         var rig = resumed(grace: .zero)
-        let extras = Array(stride(from: UInt64(0), to: 2_000, by: 200))
+        let extras = Array(stride(from: UInt64(0), to: 2_000, by: 200)) + [2_800, 3_800, 4_800]
         for time in extras {
             rig.advance(to: time)
             #expect(rig.handle(.taskEnded(.check, .status(7))) == [])

@@ -117,6 +117,7 @@ extension Rig {
         fitness = [2: Fitness(.ready), 3: Fitness(.ready)]
         lead()
         take(.guardReport(.started(term, process: 0)))
+        passCheck()
         leadOn(for: .milliseconds(300))
     }
 

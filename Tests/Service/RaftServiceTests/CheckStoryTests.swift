@@ -59,6 +59,8 @@ struct CheckStory: Sendable, CustomTestStringConvertible {
         for line in expected.split(separator: "\n") {
             guard let event = Event(rawValue: String(line)) else { continue }
             rig.play(event)
+            // The guard checks the machine again as soon as the address has arrived.
+            if event == .start, settings.checkScope == .all, transcript.isEmpty { rig.play(.pass) }
             rig.waitOneSecond()
             let facts = rig.describeCheck()
             transcript.append(event.rawValue)

@@ -291,6 +291,37 @@ struct ServiceMoveTests {
         #expect(stage.outcome?.ending == .timedOut && !stage.isDrained)
     }
 
+    @Test(
+        "a drain whose time runs out undoes itself if the address has moved, but nothing has passed"
+    )
+    func uncheckedAddress() throws {
+        var stage = try Stage(timeout: .seconds(5)) {
+            $0.view = $0.view.withModifiedReports { $0.command?.isAddressOnly = true }
+        }
+        stage.start(on: 2)
+        stage.run(for: 10)
+        #expect(!stage.isDrained && stage.hasAskedForReturn)
+    }
+
+    @Test("a move warns once if it has killed the service, but not about an earlier kill")
+    func killedService() throws {
+        var stage = try Stage {
+            $0.narrator = MoveNarrator()
+            $0.change(3) { $0.command?.killedTerm = Term(3) }
+        }
+        stage.change(1) { $0.command?.killedTerm = Term(4) }
+        stage.start(on: 2)
+        stage.run(for: 1)
+        verify(
+            stage.narration,
+            are: """
+                asking peer 1 to hand over
+                warning: the service on peer 1 did not stop in time, and was killed: if it needs \
+                longer, raise --grace
+                the service is starting on peer 2
+                """)
+    }
+
     @Test("each step of a move, and each failed run, is told once")
     func narration() throws {
         var stage = try Stage { $0.narrator = MoveNarrator() }

@@ -81,9 +81,10 @@ extension Command {
 
                 Exits with 1 if the peer refuses or still leads, if the drain was undone or lifted, or
                 if a pause has stopped it. If the time runs out while the service is starting
-                elsewhere and no run has failed, it exits with 0, except with --to or --monitor. With
-                --all, it exits with 0 only if every service is proven elsewhere, and every cluster
-                has a majority without this machine.
+                elsewhere and no run has failed, it exits with 0, except with --to or --monitor. If
+                only an address has moved, and the health check has not passed there by then, drain
+                undoes itself. With --all, it exits with 0 only if every service is proven elsewhere,
+                and every cluster has a majority without this machine.
 
                 This command needs the key file. If the cluster has no keys, run it on the peer's
                 own machine.

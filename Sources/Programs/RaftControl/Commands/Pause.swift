@@ -104,7 +104,7 @@ extension CommandContext {
         }
         _ = try context.withFreshDeadline.sendAndThrowIfRefused(
             .pause(isPaused), to: leader, client)
-        let limit = Instant.now + HealthCheckPlan.extraChecksAfterResume
+        let limit = Instant.now + HealthCheckPlan.quickChecksTime
         while true {
             let command = try? context.withFreshDeadline.fetchState(of: leader, client).command
             guard !isPaused, command?.isAwaitingPass == true, .now < limit else {

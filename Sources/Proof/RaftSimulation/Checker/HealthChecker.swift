@@ -4,7 +4,7 @@ internal import RaftGuard
 /// Checks that a guard process stops the service exactly when its health checks reach the failure
 /// limit.
 ///
-/// Only consecutive failures count. Times are measured by the machine's own clock.
+/// Only consecutive failures of regular checks count. Times are measured by the machine's own clock.
 struct HealthChecker: Sendable {
     private let plan: HealthCheckPlan?
 
@@ -17,6 +17,10 @@ struct HealthChecker: Sendable {
     ///
     /// If `isExcused` is true, the check is allowed to exceed its timeout.
     private var check: (since: Instant, isKilled: Bool, isExcused: Bool)?
+
+    /// When the next regular check is due, before which any check is an extra one.
+    private var regularCheckTime = Instant.zero
+    private var isExtraCheck = false
 
     /// Whether the service has failed enough health checks in a row to be stopped.
     private var hasFailed = false
@@ -82,9 +86,11 @@ struct HealthChecker: Sendable {
             check = nil
             hasFailed = false
         case .spawned(.check, _) where run != nil: check = (now, false, false)
-        case .spawnFailed(.check, _): recordFailedCheck(at: now, plan)
+        case .spawnFailed(.check, _):
+            recordFailedCheck(at: now, plan)
+            endCheck(at: now, plan)
         case .taskEnded(.check, let end, _):
-            defer { check = nil }
+            defer { endCheck(at: now, plan) }
             guard check?.isKilled != true else { break }
             if end == .status(0) { recordPassedCheck() } else { recordFailedCheck(at: now, plan) }
             return checkTimeout(at: now, plan)
@@ -96,8 +102,10 @@ struct HealthChecker: Sendable {
             isOrderedToKeepGrace = false
         case .order(.pause(let isOn)):
             isPaused = isOn
+            regularCheckTime = now + plan.interval
             run = run.map { _ in (now, 0) }
             grace = GracePeriod(lastsFullLength: isOrderedToKeepGrace)
+        case .order(.lead): regularCheckTime = now + plan.interval
         case .order(.keepFullGracePeriod(let isOn)):
             isOrderedToKeepGrace = isOn
             if isOn { grace.lastsFullLength = true }
@@ -117,6 +125,8 @@ struct HealthChecker: Sendable {
         switch action {
         case .kill(.check):
             defer { check?.isKilled = true }
+            // A check that survives its kill keeps the regular ones from running.
+            if check?.isKilled == true { isExtraCheck = false }
             recordFailedCheck(at: now, plan)
             return checkTimeout(at: now, plan)
         case .terminateMain, .terminateAll, .killAll, .unit(.shutGate):
@@ -139,10 +149,12 @@ struct HealthChecker: Sendable {
             // The health checks of a standby begin when it gets its lease, and those of a unit
             // begin when it becomes active.
             run = term == .zero ? nil : (now, 0)
+            regularCheckTime = now + plan.interval
             grace = GracePeriod(lastsFullLength: isOrderedToKeepGrace)
             return []
         case .spawn(.check, _):
-            grace.hasStartedCheck = true
+            isExtraCheck = now < regularCheckTime
+            if !isExtraCheck { grace.hasStartedCheck = true }
             return []
         case .spawn, .spawnStandby, .kill, .findSuspendedProcess, .report, .send, .closeSocket,
             .exit, .unit,
@@ -151,13 +163,18 @@ struct HealthChecker: Sendable {
         }
     }
 
+    private mutating func endCheck(at now: Instant, _ plan: HealthCheckPlan) {
+        check = nil
+        if !isExtraCheck { regularCheckTime = now + plan.interval }
+    }
+
     private mutating func recordPassedCheck() {
         run?.failures = 0
-        if grace.hasStartedCheck { grace.hasPassed = true }
+        if grace.hasStartedCheck, !isExtraCheck { grace.hasPassed = true }
     }
 
     private mutating func recordFailedCheck(at now: Instant, _ plan: HealthCheckPlan) {
-        guard let (since, failures) = run, !isPaused else { return }
+        guard let (since, failures) = run, !isPaused, !isExtraCheck else { return }
         guard now >= since + plan.startupGrace || grace.hasEndedEarly else { return }
         run?.failures += 1
         if failures == 0 { failuresWhileSuspended = 0 }
@@ -166,9 +183,9 @@ struct HealthChecker: Sendable {
     }
 
     private func checkTimeout(at now: Instant, _ plan: HealthCheckPlan) -> [String] {
-        guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled,
-            now > since + plan.timeout + Self.timeoutTolerance
-        else { return [] }
+        guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled else { return [] }
+        let limit = (since + plan.timeout).orEarlier(isExtraCheck ? regularCheckTime : nil)
+        guard now > limit + Self.timeoutTolerance else { return [] }
         return ["a check of its command takes \((now - since).milliseconds) ms without timing out"]
     }
 }

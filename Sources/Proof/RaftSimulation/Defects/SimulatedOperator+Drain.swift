@@ -38,6 +38,7 @@ extension SimulatedOperator {
         let start = now
         guard let outcome = runDrain(of: host, scenario) else { return }
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
+        if outcome.ending == .proven { verifyProof(elsewhereThan: host, since: start) }
         if let target = scenario.target {
             verifyTrial(on: target, from: host, since: start, outcome)
         }
@@ -89,6 +90,13 @@ extension SimulatedOperator {
             cluster.reportViolation(
                 "the service stays on the machine whose trial has failed", by: target)
         }
+    }
+
+    /// Checks that a drain which reports a proof has not relied on a check from before the move.
+    private mutating func verifyProof(elsewhereThan host: Int, since start: TrueTime) {
+        let endedRuns = cluster.serviceHistory.runs(since: start).filter { $0.machine != host }
+        guard !cluster.hasProvenService, !endedRuns.contains(where: \.wasProven) else { return }
+        cluster.reportViolation("a drain reports a proof, although the new run has none")
     }
 
     /// Checks that no run has failed during the time of `--monitor`.

@@ -141,6 +141,15 @@ extension HealthCheckState {
         if run.pass == .current { run.pass = .outdated }
     }
 
+    /// Makes a new run await a pass of `--check-on all`, which the guard looks for at once.
+    ///
+    /// With `--check-interval 10s`, the server may have stopped 9 s before the address arrived. The
+    /// old pass still decides this peer's fitness.
+    mutating func forgetMachinePass() {
+        machineCondition.forgetPass()
+        run.wasPassingWhenTurnedOff = false
+    }
+
     mutating func forgetRun() {
         run = Run()
         if scope == .leader { failureStart = nil }
@@ -229,8 +238,8 @@ extension HealthCheckState {
 
     /// Returns what the check says about an active run, unless it `showsOutage`.
     ///
-    /// The first check comes after one interval. If it passes, the service is taken to have been up
-    /// from its start, or every move of 0.1 s would read 1.1 s.
+    /// If no regular check fails before the first pass, the service is taken to have been up from
+    /// its start, or every move of 0.1 s would read 1.1 s.
     func availability(ofRunActiveSince start: Instant, isProven: Bool) -> RunAvailability {
         if failureStart != nil { return .doubtful }
         guard plan == nil || isOff || condition.isPassing else { return .unchecked }
@@ -274,6 +283,6 @@ extension HealthCheckState.Condition {
         }
     }
 
-    /// Forgets a pass that no check could withdraw, whereas a failure lasts until a check passes.
+    /// Forgets a pass that may no longer be true, whereas a failure lasts until a check passes.
     fileprivate mutating func forgetPass() { if isPassing { self = .unknown } }
 }

@@ -131,6 +131,7 @@ extension LeaderCommand {
             self.run?.hasUnitCrashed = false
             unkillableProcess = nil
             if let result = check.machineResult { applyToRun(result, at: step.now) }
+            check.forgetMachinePass()
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process

@@ -148,7 +148,7 @@ extension LeaderCommand {
     }
 
     func addCheckMetrics(to text: inout PrometheusText) {
-        guard check.machineCondition != .unknown else { return }
+        guard check.machineCondition != .unknown || check.machineResult != nil else { return }
         text.addGauge(
             "raft_check_passing", "Whether the check of --check-on all passes on this machine.",
             check.machineCondition.isFailing ? "0" : "1")

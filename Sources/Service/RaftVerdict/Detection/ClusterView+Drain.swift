@@ -82,6 +82,11 @@ extension ClusterView {
         return verdict.worstFinding(among: problemCodes, about: leader.id)
     }
 
+    /// Whether only the address moves, and the leader holds it, but its check has yet to pass.
+    var isAddressAwaitingCheck: Bool {
+        setup == .address && leaderServiceProblem?.code == .unchecked
+    }
+
     /// Returns whether the service is proven on a peer that claims to lead, or shows no problem there.
     func isServiceWorking(on leader: StateReport) -> Bool {
         guard let command = leader.command else { return serviceName == nil }

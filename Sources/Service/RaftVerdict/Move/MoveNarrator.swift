@@ -50,6 +50,8 @@ package struct MoveNarrator {
         case .proving where view.leaderServiceProblem == nil:
             let goal = view.setup == .address ? "stays there" : "stays up"
             return "\(view.setup.isOn) \(name); waiting to see that it \(goal)"
+        case .proving where view.isAddressAwaitingCheck:
+            return "the address is on \(name); waiting for the health check to pass there"
         case .proving where leader.command?.health.isProven == false:
             let isStarting = [.idle, .starting, .running].contains(leader.command?.state)
             return isStarting ? view.setup.starting(on: name) : nil

@@ -392,6 +392,8 @@ extension ServiceMove {
     func isStartingAtDestination(_ view: ClusterView) -> Bool {
         guard let leader = view.leaderReport, goal.accepts(leader.id) else { return false }
         guard let command = leader.command else { return !leader.lacksCommand }
+        // Nothing starts the server on a machine that only takes the address.
+        guard !view.isAddressAwaitingCheck else { return false }
         return [.idle, .starting, .running].contains(command.state)
             && command.problem != .obstructed
             && command.health.blocker == nil

@@ -10,7 +10,7 @@ import Testing
 struct AddressOnlyReportTests {
     private let plain = settings(asRoot: false)
     private let root = settings(asRoot: true)
-    private let serve = CommandEvent.all(.orderChecks, .pass, .start)
+    private let serve = CommandEvent.all(.orderChecks, .pass, .start, .pass)
 
     private let reports = CommandStories {
         let report = $0.command.makeCommandReport(on: $0.peer, at: $0.now)

@@ -106,8 +106,33 @@ struct ReportRuleTests {
         reports.expect(settings, [.orderChecks, .pass, .pause], "idle")
         reports.expect(
             settings, [.orderChecks, .fail(1)], "idle, reason exited with status 1")
-        reports.expect(settings, [.orderChecks, .pass, .start], running)
+        reports.expect(settings, [.orderChecks, .pass, .start], unchecked)
+        reports.expect(settings, [.orderChecks, .pass, .start, .pass], running)
         reports.expect(settings, [.orderChecks, .pass, .start, .fail(1)], failing)
+    }
+
+    @Test("a run is not proven by a check of the machine from before its start")
+    func oldPass() {
+        let proofs = CommandStories { "\($0.command.history.health.isProven)" }
+        let start = CommandEvent.all(.orderChecks, .pass, .start)
+        proofs.expect(.checkedEverywhere, [start, .run(9_000)], "false")
+        proofs.expect(.checkedEverywhere, [start, .pass, .run(2_000)], "true")
+    }
+
+    @Test("after the check has stopped the service, the report keeps its error")
+    func errorOfCheck() {
+        reports.expect(
+            .checkedUnits, [.start, .fail(3), .stoppedByCheck, .follow],
+            "backingOff, exits 1, lastStatus 0, reason exited with status 1, failedCheck")
+    }
+
+    @Test("a kill at the stop timeout is reported unless the service runs again in that term")
+    func killedRun() {
+        var end = CommandEnd(.signal(9), because: .ordered)
+        end.hasStopTimedOut = true
+        let kill = CommandEvent.all(.start, .stop, .report(.ended(Term(5), end)))
+        reports.expect(.command, [kill], "idle, lastStatus 137, killedTerm 5")
+        reports.expect(.command, [kill, .start], "\(running), lastStatus 137")
     }
 
     @Test("only a unit that outlives its lease on a former leader is reported as stuck")
