@@ -215,6 +215,22 @@ struct InvitationTests {
         #expect(!outcome.summaryLines.contains { $0.contains("restart") })
     }
 
+    @Test("raftctl join advises no plain restart that would leave a unit running nowhere")
+    func strandedUnit() {
+        var outcome = SetupOutcome(paths: paths, id: NodeID(2), machineName: "db2")
+        outcome.wasPeerRunning = true
+        outcome.isServiceOutdated = true
+        outcome.strandedUnits = ["nginx.service"]
+        verify(
+            outcome.summaryLines,
+            are: """
+                This machine has reloaded raftd@web as db2.
+                Warning: if you only restart the peers, nginx.service will run nowhere. For a \
+                server that may run on all machines at once, follow "Go back to moving only the \
+                address" in the manual (Changes.md).
+                """)
+    }
+
     @Test(
         "raftctl leave trusts the peers' newer list of members, and counts the silent ones as gone")
     func leavingWithView() throws {

@@ -165,10 +165,9 @@ extension SetupCommandTests {
                 is: """
                     exit 1: this machine is one of several members of demo. On one that stays, \
                     run raftctl update demo with the machines that stay, and the commands that it \
-                    prints. Then run raftctl leave demo --undo on each removed machine, and last \
-                    on the only member. If the others have left already, run raftctl leave demo, \
-                    move /var/lib/raft/demo elsewhere, run this again, and enable the unit on one \
-                    machine
+                    prints. Then try again, on the removed machines before the only member. If \
+                    the others have left already, run raftctl leave demo, move /var/lib/raft/demo \
+                    elsewhere, try again, and enable the unit on one machine
                     """)
             verify(
                 try machine.effects(of: "leave demo"),

@@ -208,6 +208,21 @@ extension SetupCommandTests {
         }
     }
 
+    @Test("update prints no rollout that would leave a unit running nowhere")
+    func strandedUnit() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install(
+                "db1 db2 db3 --unit app --floating-ip 10.8.0.9 --check-command true")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            let printed = try machine.run("update demo --timeout 20s --dry-run --without unit")
+            #expect(printed.contains("will run nowhere"))
+            #expect(printed.contains("the commands that it prints: raftctl update demo "))
+            #expect(!printed.contains("You would then run"))
+        }
+    }
+
     @Test("update leaves the machine as it was if it refuses a change, or fails")
     func updateRefusals() async {
         await #expect(processExitsWith: .success) {

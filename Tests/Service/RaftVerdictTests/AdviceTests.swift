@@ -170,7 +170,7 @@ struct AdviceTests {
             try servingView { $0[2].restartKeys = keys }.texts,
             are: """
                 peer 3 needs a restart as part of an unfinished update of the service: leave the \
-                restart to the commands that raftctl update has printed; if they have stopped, \
+                restart to the steps that raftctl update has named; if they have stopped, \
                 correct or repeat that update where you ran it
                 """)
     }
@@ -180,7 +180,7 @@ struct AdviceTests {
         var view = try servingView { $0[2].restartKeys = "electionTimeoutMilliseconds, service" }
         view.configuration = ConfigurationDigest(
             Membership(view.members), Timing(shortestTimeout: .seconds(1)), layout: [])
-        #expect(remedy(.otherTiming, view)?.hasPrefix("leave the restart to the commands") == true)
+        #expect(remedy(.otherTiming, view)?.hasPrefix("leave the restart to the steps") == true)
     }
 
     @Test("floating addresses that differ are put down to an update only if it explains them")

@@ -338,6 +338,8 @@ def go_back_to_moving_only_the_address(start):
     start.watch.exclusive = (has_address,)
     said = start.type(start.hosts[0], WAY_BACK, "update")
     check("will run nowhere" in said and WAY_BACK in said, said)
+    check("systemctl restart" not in said, f"update or join advises a plain restart: {said}")
+    check(re.search(r"To go back, .*: raftctl update web .*--unit nginx", said), said)
     for host in sorted(start.hosts, key=lambda host: host is leader):
         start.type(host, WAY_BACK, "restart")
     start.settles()

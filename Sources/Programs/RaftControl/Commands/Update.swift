@@ -275,6 +275,8 @@ extension CommandContext {
             lines.append("The peer is stopped here; run systemctl start raftd@\(rollout.name)")
         }
         lines += rollout.warnings
+        // The rollout would stop these units everywhere. Their warning names the procedure.
+        guard outcome.strandedUnits.isEmpty else { return lines + rollout.revertingAdvice }
         if outcome.isChanged || outcome.needsRestart || rollout.plan.hasStepsLeft {
             lines += [isDryRun ? "You would then run:" : "Next, run:", ""]
             lines += rollout.lines

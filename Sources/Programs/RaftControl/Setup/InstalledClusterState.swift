@@ -147,14 +147,15 @@ struct InstalledClusterState {
     func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool, hasUnits: Bool) -> String? {
         guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
         guard currentMembers(consulting: view) == [owner] else {
+            // The advice names no bare `leave --undo`, because the caller may be a script that gives
+            // the floating address to another program afterwards.
             return
                 "this machine is one of several members of \(name). On one that stays, run raftctl "
-                + "update \(name) with the machines that stay, and the commands that it prints. Then run "
-                + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
+                + "update \(name) with the machines that stay, and the commands that it prints. Then "
+                + "try again, on the removed machines before the only member. "
                 + "If the others have left already, run raftctl leave \(name), move \(paths.dataDirectory) "
                 + "elsewhere, "
-                + (hasUnits
-                    ? "run this again, and enable the unit on one machine" : "and run this again")
+                + (hasUnits ? "try again, and enable the unit on one machine" : "and try again")
         }
         guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
         else { return nil }

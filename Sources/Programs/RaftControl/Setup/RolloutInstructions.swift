@@ -117,12 +117,17 @@ struct RolloutInstructions {
         let restartsPeer = plan.steps.contains { if case .restart = $0 { true } else { false } }
         if takesOverServer {
             lines.append("To go back, follow \(Self.wayBackToAddress).")
-        } else if restartsPeer, !revertingArguments.isEmpty {
-            lines.append(
-                "To go back, run this and the commands that it prints: raftctl update \(name) "
-                    + revertingArguments.joined(separator: " "))
+        } else if restartsPeer {
+            lines += revertingAdvice
         }
         return lines
+    }
+
+    /// The line that says how to restore the earlier settings, or no line if none has changed.
+    var revertingAdvice: [String] {
+        guard !revertingArguments.isEmpty else { return [] }
+        let command = "raftctl update \(name) \(revertingArguments.joined(separator: " "))"
+        return ["To go back, run this and the commands that it prints: \(command)"]
     }
 
     private func command(for step: RolloutPlan.Step) -> String {

@@ -115,9 +115,9 @@ struct SetupOutcome {
     private var strandedUnitsWarning: String? {
         guard !strandedUnits.isEmpty else { return nil }
         return
-            "Warning: once the peers restart, \(strandedUnits.joinedAsList(with: "and")) will run "
-            + "nowhere. For a server that may run on all machines at once, do not run the commands "
-            + "that update prints, but follow \(RolloutInstructions.wayBackToAddress)."
+            "Warning: if you only restart the peers, \(strandedUnits.joinedAsList(with: "and")) will "
+            + "run nowhere. For a server that may run on all machines at once, follow "
+            + "\(RolloutInstructions.wayBackToAddress)."
     }
 
     private var overrideWarning: String? {
@@ -127,7 +127,8 @@ struct SetupOutcome {
     }
 
     private var restartAdvice: String? {
-        guard needsRestart else { return nil }
+        // For stranded units, a restart is not enough. Their warning names the procedure.
+        guard needsRestart, strandedUnits.isEmpty else { return nil }
         let changes = restartKeys + (isServiceOutdated ? ["the service"] : [])
         let order =
             restartKeys.contains(where: Self.timingKeys.contains)

@@ -106,7 +106,7 @@ private let spreadSettings: Remedy = """
 /// wrong health check, which the leader's `join` then refuses. db3 has the new files already,
 /// so a restart would start it with the wrong check.
 private let finishUpdate: Remedy = """
-    leave the restart to the commands that \(mention: "update") has printed; if they have stopped, \
+    leave the restart to the steps that \(mention: "update") has named; if they have stopped, \
     correct or repeat that update where you ran it
     """
 
