@@ -5,29 +5,48 @@ usage: failing_steps.py
 
 A block is risky if it hands over an address, removes a gate, deletes data or restarts peers. It must stop at a failed
 command, unless GOES_ON says otherwise, and must leave the reader's shell open. The page's way on must then end in the
-same state as a run without a failure. All programs are stand-ins, and all paths lead into a temporary directory. Other
-tests type the same blocks on machines with the real programs.
+same state as a run without a failure, whether the command has failed before or after its effect. On the way to and from
+keepalived, that way on is always to repeat the step.
+
+All programs are stand-ins, and all paths lead into a temporary directory. Other tests type the same blocks on machines
+with the real programs.
 """
 
 import functools
+import itertools
 import re
 import unittest
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from risky_blocks import SWITCH, WAY_BACK, printed_blocks, risky_blocks, variants_of
-from stand_ins import LINE_BY_LINE, Machines
-from starting_points import FAULTS, Fault, files_before
+from keepalived_steps import (
+    ACTIVE_ACTIVE,
+    HAND_OVER_TO_KEEPALIVED,
+    HAND_OVER_TO_RAFT,
+    RECOVERY,
+    TWO_SERVERS,
+    UNIT,
+    VMAC,
+    step,
+    steps,
+    versions,
+)
+from risky_blocks import SWITCH, WAY_BACK, printed_blocks, risky_blocks
+from stand_ins import LINE_BY_LINE, MACHINES, Machines, Outcome
+from starting_points import (
+    FAULTS,
+    Fault,
+    files_before,
+    files_with_keepalived,
+    files_with_raft,
+)
 from ways_on import Failure, ways_on
 
 # For a section, the commands after whose failure all the others must still run.
-GOES_ON = {
-    # A dead machine must not keep keepalived off the others. db1's own `leave` refuses while that would be unsafe.
-    WAY_BACK: r"^ssh |^systemctl enable",
-    "Go back to the plain service": r"^ssh ",
-}
+GOES_ON = {"Go back to the plain service": r"^ssh "}
 
-# In any other block, nothing may run after a failure, except to bring keepalived back.
-AFTER_A_FAILURE = ([], ["systemctl start keepalived"], ["systemctl enable --now keepalived"])
+# Only the reader can know whether a migration may be repeated. After an `init` that has had its effect, the commands
+# that it prints are the next step anyway, and they lead beyond the state that the block alone leaves.
+NO_LATE_FAILURE = r"migrate |raftctl init "
 
 KEYS = "db1/etc/raft/web.key"
 
@@ -52,12 +71,14 @@ def harm_of_the_advice(block):
     """Follows the page after each failure of a block, and lists how the result differs from that of a clean run."""
     clean, wanted = run(block)
     faults = [Fault(f"`{call}` fails", call, {}) for call in dict.fromkeys(clean.calls)]
+    faults += [Fault(f"`{call}` fails after its effect", call, {}, is_late=True)
+               for call in dict.fromkeys(clean.calls) if not re.match(NO_LATE_FAILURE, call)]
     faults += [fault for fault in FAULTS.get(block.section, []) if fault.call in clean.calls]
     files, harm = files_before(block), []
     for fault in faults:
         for way in ways_on(block, fault.call):
             with Machines(files | fault.until_fixed | fault.lasting) as machines:
-                outcome = machines.paste(block.text, "" if fault.until_fixed else fault.call)
+                outcome = machines.paste(block.text, "" if fault.until_fixed else fault.call, is_late=fault.is_late)
                 machines.write({path: files.get(path) for path in fault.until_fixed})
                 way(Failure(block, machines, outcome, fault.call))
                 if found := differences(wanted, machines.state()):
@@ -95,8 +116,7 @@ class FailingSteps(unittest.TestCase):
                         self.assertIsNotNone(outcome.status)
                     else:
                         end = calls.index(call) + 1
-                        self.assertEqual(outcome.calls[:end], calls[:end])
-                        self.assertIn(outcome.calls[end:], AFTER_A_FAILURE)
+                        self.assertEqual(outcome.calls, calls[:end])
                         self.assertEqual(outcome.status, 1)
                     emptied = [path for path, text in files_before(block).items() if text and state.get(path) == ""]
                     self.assertEqual(emptied, [], "a redirection has emptied a file")
@@ -107,18 +127,6 @@ class FailingSteps(unittest.TestCase):
                 harm = harm_of_the_advice(block)
                 if harm:
                     self.fail("\n".join(["", *harm]))
-
-    def test_the_reader_can_go_back_to_keepalived_after_a_failed_init(self):
-        switch = printed_block(SWITCH)
-        [command] = re.findall(r"go\s+back\s+with\s+`(.*?)`\s+on\s+db2\s+and\s+db3", switch.advice)
-        for block in switch, *variants_of(switch):
-            with self.subTest(block.name), Machines(files_before(block)) as machines:
-                init = next((call for call in run(block)[0].calls if call.startswith("raftctl init")), None)
-                self.assertIsNotNone(init, "the block does not reach its init")
-                machines.paste(block.text, init)
-                for name in "db2", "db3":
-                    machines.paste(f"{command}\n", machine=name)
-                self.assertEqual(differences(files_before(block), machines.state()), [])
 
     def test_no_section_refers_to_a_step_by_its_position(self):
         position = (r"(?i)\b(leave\s+out|remove|repeat|replace|run|skip|swap)\s+the\s+"
@@ -134,19 +142,141 @@ class FailingSteps(unittest.TestCase):
             self.assertEqual(run(block)[1][KEYS], files_before(block)[KEYS])
 
 
+# For each direction, the setups that between them use every version of every step.
+SETUPS = {
+    SWITCH: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,), (VMAC,), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE, VMAC)],
+    WAY_BACK: [(), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE), (ACTIVE_ACTIVE, RECOVERY)],
+}
+
+# The stand-ins cannot shrink a cluster, so their way back begins after that step. The last step is for a machine that
+# was down.
+TYPED_ON_DB1 = {SWITCH: (1, 2, 3, 4, 5), WAY_BACK: (3, 4, 5)}
+CLEAR_A_MACHINE = WAY_BACK, 6
+
+
+@dataclass
+class Passage:
+    """A step that has succeeded in one setup, with the state of the machines before and after it."""
+
+    step: tuple[str, int]
+    setup: tuple[str, ...]
+    text: str
+    before: dict[str, str]
+    outcome: Outcome
+    after: dict[str, str]
+
+    @property
+    def name(self):
+        return ", ".join((self.step[0], f"step {self.step[1]}", *self.setup))
+
+
+@functools.cache
+def passages(section, setup):
+    found = []
+    with Machines((files_with_keepalived if section == SWITCH else files_with_raft)(setup)) as machines:
+        for number in TYPED_ON_DB1[section]:
+            if text := step(section, number, setup):
+                before, outcome = machines.state(), machines.paste(text, reading=LINE_BY_LINE)
+                found.append(Passage((section, number), setup, text, before, outcome, machines.state()))
+    return found
+
+
+def all_passages():
+    return [passage for section, setups in SETUPS.items() for setup in setups for passage in passages(section, setup)]
+
+
+def programs_on(machine, state, fact="active"):
+    """Returns which of keepalived and raftd are active, or enabled, on a machine."""
+    return [program for program in ("keepalived", "raftd")
+            if any(re.fullmatch(rf"{machine}/units/{program}.*\.{fact}", path) for path in state)]
+
+
+class KeepalivedSteps(unittest.TestCase):
+    def test_the_setups_use_every_version_of_every_step(self):
+        for section, numbers in TYPED_ON_DB1.items():
+            printed = {text for number in numbers for text in versions(section, number).values()}
+            self.assertEqual({passage.text for passage in all_passages() if passage.step[0] == section}, printed)
+
+    def test_each_direction_ends_with_only_one_program_on_all_servers(self):
+        for section, program in (SWITCH, "raftd"), (WAY_BACK, "keepalived"):
+            for setup in SETUPS[section]:
+                with self.subTest(section, setup=setup):
+                    state = passages(section, setup)[-1].after
+                    is_idle = section == WAY_BACK and TWO_SERVERS in setup
+                    self.assertEqual([programs_on(name, state) for name in MACHINES],
+                                     [[program], [program], [] if is_idle else [program]])
+                    self.assertEqual([programs_on(name, state, "enabled") for name in MACHINES],
+                                     [programs_on(name, state) for name in MACHINES])
+
+    def test_a_step_succeeds_and_repeating_it_changes_nothing(self):
+        for passage in all_passages():
+            with self.subTest(passage.name), Machines(passage.after) as machines:
+                for outcome in passage.outcome, machines.paste(passage.text):
+                    self.assertEqual((outcome.status, outcome.errors), (0, ""))
+                self.assertEqual(differences(passage.after, machines.state()), [])
+
+    def test_repeating_a_failed_step_ends_like_a_run_without_a_failure(self):
+        for passage in all_passages():
+            for call, is_late in itertools.product(dict.fromkeys(passage.outcome.calls), (False, True)):
+                with self.subTest(passage.name, failing=call, is_late=is_late), Machines(passage.before) as machines:
+                    self.assertIsNotNone(machines.paste(passage.text, call, is_late=is_late).status)
+                    self.assertEqual(machines.paste(passage.text).status, 0)
+                    self.assertEqual(differences(passage.after, machines.state()), [])
+
+    def test_exactly_one_program_runs_on_db1_after_init_or_leave_has_failed(self):
+        for passage in all_passages():
+            if passage.step not in (HAND_OVER_TO_RAFT, HAND_OVER_TO_KEEPALIVED):
+                continue
+            calls = [call for call in passage.outcome.calls if call.startswith("raftctl ")]
+            self.assertTrue(calls, passage.name)
+            for call, is_late in itertools.product(calls, (False, True)):
+                with self.subTest(passage.name, failing=call, is_late=is_late), Machines(passage.before) as machines:
+                    machines.paste(passage.text, call, is_late=is_late)
+                    self.assertEqual(len(programs_on("db1", machines.state())), 1)
+
+    def test_the_reader_can_go_back_to_keepalived_after_a_failed_init(self):
+        [command] = re.findall(r"go\s+back\s+with\s+`(.*?)`", steps(SWITCH)[2])
+        for passage in all_passages():
+            for init in (call for call in passage.outcome.calls if call.startswith("raftctl init")):
+                with self.subTest(passage.name, failing=init), Machines(passage.before) as machines:
+                    self.assertEqual(machines.paste(passage.text, init).status, 1)
+                    for name in ["db2"] if TWO_SERVERS in passage.setup else ["db2", "db3"]:
+                        machines.paste(f"{command}\n", machine=name)
+                    self.assertEqual(differences(files_with_keepalived(passage.setup), machines.state()), [])
+
+    def test_the_way_back_changes_nothing_while_one_cluster_has_not_shrunk(self):
+        for cluster in "web", "web2":
+            files = files_with_raft([ACTIVE_ACTIVE]) | {f"db1/one-of-several.{cluster}": ""}
+            with self.subTest(cluster), Machines(files) as machines:
+                for number in 4, 5:
+                    self.assertEqual(machines.paste(step(WAY_BACK, number)).status, 1)
+                self.assertEqual(differences(files, machines.state()), [])
+
+    def test_a_machine_that_is_down_holds_up_no_other_and_can_be_cleared_later(self):
+        setup = (ACTIVE_ACTIVE,)
+        missed_removal = {"db2/one-of-several.web": "", "db2/one-of-several.web2": ""}
+        with Machines(files_with_raft(setup) | missed_removal | {"db2/down": ""}) as machines:
+            for number in TYPED_ON_DB1[WAY_BACK]:
+                machines.paste(step(WAY_BACK, number, setup))
+            files = machines.state()
+        self.assertEqual([programs_on(name, files) for name in ("db1", "db3")], [["keepalived"]] * 2)
+        del files["db2/down"]
+        clear = step(*CLEAR_A_MACHINE)
+        with Machines(files) as machines:
+            calls = machines.paste(clear, machine="db2").calls
+        for call, is_late in itertools.product(calls, (False, True)):
+            with self.subTest(failing=call, is_late=is_late), Machines(files) as machines:
+                machines.paste(clear, call, machine="db2", is_late=is_late)
+                self.assertEqual(machines.paste(clear, machine="db2").status, 0)
+                machines.paste(step(WAY_BACK, 5, setup))
+                self.assertEqual(differences(passages(WAY_BACK, setup)[-1].after, machines.state()), [])
+
+
 class HarmfulAdvice(unittest.TestCase):
     """The stand-ins must notice the harm that this advice does on real machines."""
 
     def assert_harm(self, block, words):
         self.assertIn(words, "\n".join(harm_of_the_advice(block)))
-
-    def test_continuing_after_keepalived_was_enabled_again_leaves_it_enabled(self):
-        block = printed_block(SWITCH)
-        advice = block.advice.partition("**With `use_vmac`")[0] + (
-            "**With `use_vmac` or `--unit`**, swap the third and fourth lines, and write "
-            "`{ raftctl init … || { systemctl enable --now keepalived; false; }; }`.")
-        [variant] = [one for one in variants_of(replace(block, advice=advice)) if one.variants == ("--unit",)]
-        self.assert_harm(variant, "db1/units/keepalived.enabled is there, but should be missing")
 
     def test_the_commands_that_join_prints_skip_a_later_import(self):
         text = ("raftctl init web2 db1 db2 db3 && raftctl invite web2 | ssh db2 raftctl join && "
@@ -154,9 +284,10 @@ class HarmfulAdvice(unittest.TestCase):
         block = replace(printed_block("Start over with a new cluster", "import"), text=text, advice="", introduction="")
         self.assert_harm(block, "run_the_printed_commands: db1/var/lib/raft/web2/log is missing")
 
-    def test_a_leave_by_hand_keeps_the_repeated_block_from_starting_keepalived(self):
-        block = replace(printed_block(WAY_BACK), advice="Do what the error says, and repeat the block.")
-        self.assert_harm(block, "obey_the_error_and_repeat: db1/units/keepalived.active is missing")
+    def test_a_leave_that_fails_after_its_effect_keeps_a_repeated_chain_from_starting_keepalived(self):
+        text = "raftctl leave web --undo && systemctl enable --now keepalived\n"
+        block = replace(printed_block("Replace a machine"), section="", text=text, advice="Repeat the whole block.")
+        self.assert_harm(block, "after its effect, and the reader does repeat_the_block: db1/units/keepalived.active")
 
 
 if __name__ == "__main__":

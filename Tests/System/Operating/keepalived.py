@@ -3,47 +3,62 @@
 
 usage: keepalived.py BIN [ROUNDS]    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
 
+It goes there and back three times: with one address, with a unit that listens only at that address, and with two
+addresses and `use_vmac` on two servers. failing_steps.py tries every version of every step on stand-ins.
+
 With ROUNDS, it also measures under both programs how long a client waits after the holder's HAProxy has stopped.
 The machines use the keepalived, haproxy and curl of this one. Skipped, with a message, if they cannot be made.
 """
 
 import json
 import random
-import re
 import socketserver
 import sys
 import threading
 import time
 
-from hosts import Host, Manual, run_steps
+from hosts import Host, Manual, read, run_steps
+from keepalived_steps import (
+    ACTIVE_ACTIVE,
+    HAND_OVER_TO_KEEPALIVED,
+    HAND_OVER_TO_RAFT,
+    SWITCH,
+    TWO_SERVERS,
+    UNIT,
+    VMAC,
+    WAY_BACK,
+    step,
+)
+from ssh import provide_ssh
 from start import ADDRESS, Client, Start, has_address, median
 from systemd import check, wait
 
-RECIPE = "Replace keepalived in front of HAProxy"
 MAIL = "Get a mail"
-WAY_BACK = "Go back to keepalived"
+SECOND_ADDRESS = "10.0.1.98"
+TWO_ADDRESSES = TWO_SERVERS, ACTIVE_ACTIVE, VMAC
 
 HAPROXY = """\
 frontend web
     mode http
     timeout client 5s
-    bind :80
+    bind {address}:80
     http-request return status 200 content-type text/plain string {name}
 """
 
-KEEPALIVED = """\
-vrrp_instance web {{
+INSTANCE = """\
+vrrp_instance web{router} {{
     interface eth0
-    virtual_router_id 51
+    virtual_router_id {router}
     priority {priority}
     virtual_ipaddress {{
         {address}/24
     }}
-    track_script {{
-        haproxy
-    }}
+    {options}
 }}
 """
+
+TRACKING = "track_script {\n haproxy\n }"
+STARTING = 'notify_master "/usr/bin/systemctl restart haproxy" root'
 
 
 class MailSession(socketserver.StreamRequestHandler):
@@ -62,15 +77,38 @@ class MailSession(socketserver.StreamRequestHandler):
 class Replacement(Start):
     def __init__(self, place, package, rounds="0"):
         super().__init__(place, package)
-        self.manual, self.rounds = Manual(lambda _, title: title in (RECIPE, MAIL, WAY_BACK)), int(rounds)
+        self.manual, self.rounds = Manual(lambda _, title: title == MAIL), int(rounds)
         self.mail = socketserver.TCPServer(("10.0.1.1", 25), MailSession)
         self.mail.received = []
         threading.Thread(target=self.mail.serve_forever, daemon=True).start()
 
-    def recipe(self):
-        """The recipe's commands, each on one line."""
-        [chain] = self.manual.commands(RECIPE)
-        return chain.split(" && ")
+    def configure(self, options, addresses=(ADDRESS,), listening_at=""):
+        """Writes the files of HAProxy, and of a keepalived that prefers db1 for the first address, and then db2."""
+        script = Manual(lambda _, title: title == SWITCH).block(SWITCH, "", "vrrp_script")
+        for host in self.hosts:
+            host.write("/etc/haproxy/haproxy.cfg", HAPROXY.format(name=host.name, address=listening_at))
+            host.write("/etc/keepalived/keepalived.conf", script + "".join(
+                INSTANCE.format(router=50 + number, address=address, options=options,
+                                priority=200 if host.number == number else 150 - host.number)
+                for number, address in enumerate(addresses, 1)))
+
+    def follow(self, section, numbers, setup=()):
+        """Types steps on db1, and returns their output. Step 2 of the way back includes the commands that it prints."""
+        said = ""
+        for number in numbers:
+            printed = self.hosts[0].type(step(section, number, setup))
+            said += self.run_printed_commands(printed) if (section, number) == (WAY_BACK, 2) else printed
+        return said
+
+    def hang_up_during(self, block, is_due):
+        """Ends db1's connection in the middle of a hand-over, and returns what runs there when the block has ended."""
+        first = self.hosts[0]
+        first.hang_up_during(block, is_due)
+        wait(lambda: not running(first, "handover"), "the block ends", 90)
+        return running(first, "keepalived", "raftd@web", "raftd@web2")
+
+    def holders(self, address):
+        return [host.name for host in self.hosts if f"-- {address}\n" in read(f"/proc/{host.init}/net/fib_trie")]
 
     def cron_output(self):
         """What the manual's cron job prints on db1, and cron would therefore mail."""
@@ -119,14 +157,18 @@ def stop_haproxy(host):
     host.type("systemctl stop haproxy")
 
 
+def running(host, *units):
+    return [unit for unit in units if host.enter("systemctl", "is-active", unit).returncode == 0]
+
+
 def run_keepalived(site):
     site.hosts = [Host(site.place, number) for number in (1, 2, 3)]
-    for host, priority in zip(site.hosts, (150, 140, 130), strict=True):
+    for host in site.hosts:
         host.boot()
         host.copy(site.package, "raft.deb")
-        host.write("/etc/haproxy/haproxy.cfg", HAPROXY.format(name=host.name))
-        host.write("/etc/keepalived/keepalived.conf",
-                   site.manual.block(RECIPE, "", "vrrp_script") + KEEPALIVED.format(priority=priority, address=ADDRESS))
+    provide_ssh(site.hosts)
+    site.configure(TRACKING)
+    for host in site.hosts:
         host.type("systemctl enable --now haproxy keepalived && dpkg -i raft.deb")
     site.client = Client(ADDRESS)
     return site.measure()
@@ -135,10 +177,9 @@ def run_keepalived(site):
 def keepalived_outlasts_a_refused_check(site):
     first = site.hosts[0]
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
-    *stop_spares, init = site.recipe()[:3]
-    for line in stop_spares:
-        site.type_line(first, line)
-    said = first.type(re.sub(r"'.*'", "false", init), status=1)
+    said = site.follow(SWITCH, (1, 2))
+    check("Ready." in said and "Stopped." in said, said)
+    said = first.type(step(*HAND_OVER_TO_RAFT).replace("curl -fsS localhost", "false"), status=1)
     check("the new health check fails" in said, said)
     first.type("systemctl is-active keepalived")
     check(site.settles() is first, "db1 still serves")
@@ -148,8 +189,8 @@ def type_the_recipe(site):
     first = site.hosts[0]
     site.watch.hosts = list(site.hosts)
     begin = site.client.answers[-1][0]
-    said = "".join(site.type_line(first, line) for line in site.recipe())
-    check("--check-on all" in said and "The cluster is ready." in said, said)
+    said = site.follow(SWITCH, (3, 3, 5))
+    check("--check-on all" in said and said.count("raft has taken over.") == 2 and "web is ready" in said, said)
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
     first.type("raftctl --timeout 30s check")
@@ -195,16 +236,68 @@ def go_back_to_keepalived(site):
     first = site.hosts[0]
     site.start_haproxy()
     wait(lambda: "health check fails" not in site.cron_output(), "all checks pass again", 30)
-    site.run_printed_commands(first.type("raftctl update web db1"))
-    # Every command has to succeed here, so the braces make no difference. failing_steps.py tests them.
-    for line in site.manual.commands(WAY_BACK):
-        if line != "}":
-            site.type_line(first, line.strip().removesuffix(" && {"))
+    said = first.type(step(*HAND_OVER_TO_KEEPALIVED), status=1)
+    check("one of several members" in said and running(first, "keepalived", "raftd@web") == ["raftd@web"], said)
+    # keepalived makes no promise that an address is never on two machines.
+    site.watch.exclusive = ()
+    said = site.follow(WAY_BACK, (2, 3, 3, 4, 4, 5))
+    check(said.count("db3 has left.") == said.count("keepalived has taken over.") == 2, said)
+    check("db2 is a spare." in said and "db3 is a spare." in said, said)
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
 
 
+def the_switch_to_a_unit_outlives_its_connection(site):
+    """HAProxy cannot start without the address, and uses up its start limit if it is started too early."""
+    first = site.hosts[0]
+    site.follow(SWITCH, [2])
+    site.configure(STARTING, listening_at=ADDRESS)
+    first.type("systemctl restart haproxy")
+    block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS)
+    programs = site.hang_up_during(block, lambda: first.read("/etc/raft/web.setup"))
+    check(programs == ["raftd@web"], f"db1 runs {programs}")
+    site.follow(SWITCH, [5], [UNIT])
+    check(site.settles() is first, "db1 serves")
+
+
+def keepalived_returns_although_leave_cannot_start_the_unit(site):
+    first = site.hosts[0]
+    said = site.follow(WAY_BACK, (2, 3, 4), [UNIT])
+    check("web is removed, but" in said and "keepalived has taken over." in said, said)
+    check(site.settles() is first and not running(first, "raftd@web"), "keepalived serves on db1")
+
+
+def a_failed_second_init_gives_both_addresses_back(site):
+    first, second, _ = site.hosts
+    site.configure(f"use_vmac\n{TRACKING}", (ADDRESS, SECOND_ADDRESS))
+    for host in first, second:
+        host.type("systemctl reset-failed; systemctl restart haproxy keepalived")
+    site.follow(SWITCH, [2], TWO_ADDRESSES)
+    before, _, after = step(*HAND_OVER_TO_RAFT, TWO_ADDRESSES).rpartition("curl -fsS localhost")
+    programs = site.hang_up_during(f"{before}false{after}", lambda: first.read("/etc/raft/web.setup"))
+    check(programs == ["keepalived"], f"db1 runs {programs}")
+    wait(lambda: site.holders(ADDRESS) == site.holders(SECOND_ADDRESS) == ["db1"], "db1 has both addresses", 60)
+
+
+def switch_two_addresses_with_a_witness(site):
+    said = site.follow(SWITCH, (3, 4, 5), TWO_ADDRESSES)
+    check(said.count("Added: --witness db3") == 2 and "web is ready" in said and "web2 is ready" in said, said)
+
+
+def the_way_back_from_two_clusters_outlives_its_connection(site):
+    site.follow(WAY_BACK, (2, 3), TWO_ADDRESSES)
+    programs = site.hang_up_during(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES), lambda: not site.holders(ADDRESS))
+    check(programs == ["keepalived"], f"db1 runs {programs}")
+    site.follow(WAY_BACK, [5], TWO_ADDRESSES)
+    wait(lambda: (site.holders(ADDRESS), site.holders(SECOND_ADDRESS)) == (["db1"], ["db2"]),
+         "each address is on its own server", 60)
+    check(not any(running(host, "raftd@web", "raftd@web2") for host in site.hosts), "raftd runs nowhere")
+    site.client.hears(lambda name: name == "db1", "db1 answers the client")
+
+
 STEPS = [run_keepalived, keepalived_outlasts_a_refused_check, type_the_recipe, run_raftd, add_the_mail_hook,
-         the_address_passes_over_a_dead_spare, go_back_to_keepalived]
+         the_address_passes_over_a_dead_spare, go_back_to_keepalived, the_switch_to_a_unit_outlives_its_connection,
+         keepalived_returns_although_leave_cannot_start_the_unit, a_failed_second_init_gives_both_addresses_back,
+         switch_two_addresses_with_a_witness, the_way_back_from_two_clusters_outlives_its_connection]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Replacement, STEPS))

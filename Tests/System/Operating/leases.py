@@ -150,8 +150,13 @@ def a_plain_dnsmasq_keeps_the_leases(site):
     first.type("raftctl --cluster dhcp wait --ready")
     site.run_printed_commands(first.type("raftctl update dhcp db1"))
     knows_all_leases(site)
+    # With this typo, `leave` fails only after it has removed the cluster.
+    first.write("/etc/dnsmasq.conf", DHCP_RANGE + "no-such-option\n")
+    said = first.type("\n".join(site.manual.commands(WAY_BACK)), status=1)
+    check("dhcp is removed, but" in said, said)
     first.write("/etc/dnsmasq.conf", DHCP_RANGE)
-    site.type(first, WAY_BACK)
+    said = site.type(first, WAY_BACK)
+    check("dnsmasq runs without the cluster." in said, said)
     wait(lambda: f"Address: {site.leases['laptop']}\n" in look_up("laptop", first.address), "db1 knows the lease", 30)
 
 

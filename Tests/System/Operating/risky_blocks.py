@@ -21,8 +21,6 @@ SWITCH = "Replace keepalived in front of HAProxy"
 WAY_BACK = "Go back to keepalived"
 RESCUE = "Rescue the store from a surviving peer"
 
-ORDINALS = ["first", "second", "third", "fourth", "fifth", "sixth", "seventh"]
-
 
 @dataclass(frozen=True)
 class Block:
@@ -48,14 +46,14 @@ def sections(page):
 
 @functools.cache
 def printed_blocks():
-    """Returns the risky blocks as the pages print them. One that ends with && is only a step of a variant."""
+    """Returns the risky blocks as the pages print them, except those that keepalived_steps.py reads."""
     found = []
     for page in [samples.MANUAL.parents[1] / "README.md", *sorted(samples.MANUAL.glob("*.md"))]:
         texts = sections(page)
         found += [Block(section, text, texts[section], next(iter(texts.values())))
                   for section, language, text in samples.blocks(page)
-                  if language in ("sh", "") and RISKY.search(text) and section not in HARMLESS
-                  and not text.startswith("#!") and not text.endswith("&&\n")]
+                  if language in ("sh", "") and RISKY.search(text) and not text.startswith("#!")
+                  and section not in (*HARMLESS, SWITCH, WAY_BACK)]
     return found
 
 
@@ -64,59 +62,10 @@ def risky_blocks():
 
 
 def variants_of(block):
-    if block.section == SWITCH:
-        return variants_of_the_switch(block)
-    if block.section == WAY_BACK:
-        return [replace(block, variants=("--force",), text=block.text.replace("raftctl leave web --undo && {", step))
-                for step in code(block.advice) if step.endswith("--force && {")]
     if block.section == RESCUE:
         [step] = [step for step in code(sections(samples.MANUAL / "Recovery.md")["A replaced log"]) if "&&" in step]
         return [replace(block, variants=("a replaced log",), text=block.text.replace("(\n", f"{step} (\n"))]
     return []
-
-
-def variants_of_the_switch(block):
-    """Returns the block for each setup that the section describes, and for a combination of them."""
-    edits = {"two servers": for_two_servers, "active/active": for_two_addresses, "use_vmac": for_an_early_stop,
-             "--unit": for_an_early_stop}
-    parts = re.split(r"^(?:- )?\*\*((?:With|For) .*?)\*\*", block.advice, flags=re.MULTILINE)
-    descriptions = {}
-    for title, text in zip(parts[1::2], parts[2::2], strict=True):
-        names = [name for name in edits if name in title]
-        assert names, f"this test does not know the setup {title!r}"
-        descriptions |= dict.fromkeys(names, text)
-    variants = []
-    # The second cluster comes first, because the other changes apply to its `init` too.
-    for names in *((name,) for name in edits), ("active/active", "use_vmac", "two servers"):
-        text = block.text
-        for name in names:
-            text = edits[name](text, descriptions[name])
-        variants.append(replace(block, text=text, variants=names))
-    return variants
-
-
-def for_two_servers(text, description):
-    machines, *left_out = [part for part in code(description) if " " in part and part.startswith(("db1", "ssh"))]
-    lines = text.replace("db1 db2 db3", machines).splitlines(keepends=True)
-    return "".join(line for line in lines if line.strip() not in left_out)
-
-
-def for_two_addresses(text, description):
-    for step in code(description):
-        if step.startswith("raftctl init"):
-            text = re.sub(r"raftctl init .*\n", rf"\g<0>{step}\n", text)
-        elif step.startswith("raftctl invite"):
-            text = text.replace("raftctl wait --ready", step)
-    return text
-
-
-def for_an_early_stop(text, description):
-    if swap := re.search(r"swap the (\w+) and (\w+) lines", description):
-        lines, one, other = text.splitlines(keepends=True), *map(ORDINALS.index, swap.groups())
-        lines[one], lines[other] = lines[other], lines[one]
-        text = "".join(lines)
-    [form] = [step.removesuffix(" &&") for step in code(description) if "raftctl init …" in step]
-    return re.sub(r"raftctl init .*(?= &&)", lambda init: form.replace("raftctl init …", init[0]), text)
 
 
 def code(text):

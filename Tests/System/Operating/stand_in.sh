@@ -1,8 +1,8 @@
 #!/bin/sh
 # Stands in for every program of the manual's risky blocks, under that program's name. See stand_ins.py.
 #
-# The working directory is the root of a machine, and files hold its state. Each call is added to the file $CALLS, and
-# the call that equals $FAILING fails without an effect.
+# The working directory is the root of a machine, and files hold its state. Each call is added to the file $CALLS. The
+# call that equals $FAILING fails without an effect, and the one that equals $FAILING_LATE fails after its effect.
 
 program=${0##*/}
 call="$program $*"
@@ -15,6 +15,7 @@ refuse() {
 record_call() {
     printf '%s\n' "$call" >>"$CALLS"
     [ "$call" != "$FAILING" ] || exit 1
+    [ "$call" != "$FAILING_LATE" ] || trap 'exit 1' EXIT
 }
 
 # Runs the real program, which must not touch anything outside this machine's directory.
@@ -36,7 +37,12 @@ ssh() {
     cd "../$1" || exit
     shift
     [ ! -e down ] || refuse "no route to host"
-    printf '%s\n' "$input" | CALLS=/dev/null FAILING='' "$@"
+    printf '%s\n' "$input" | CALLS=/dev/null FAILING='' FAILING_LATE='' sh -c "$*"
+}
+
+systemd_run() {
+    while [ "${1#--}" != "$1" ]; do shift; done
+    "$@"
 }
 
 systemctl() {
@@ -48,10 +54,12 @@ systemctl() {
     "enable --now "*) turn_on "units/$unit.enabled" "units/$unit.active" ;;
     "disable --now "*) turn_off "units/$unit.enabled" "units/$unit.active" ;;
     "start "*) turn_on "units/$unit.active" ;;
+    "restart keepalived") turn_on "units/$unit.active" ;;
     "restart "*) turn_on "units/$unit.active" "units/$unit.restarted" ;;
     "stop "*) turn_off "units/$unit.active" ;;
     # A reload succeeds even if the peer refuses the file.
     "reload raftd@"*) if is_valid "${unit#*@}"; then start_peer "${unit#*@}"; fi ;;
+    "reset-failed "*) ;;
     daemon-reload) turn_on units/reloaded ;;
     *) refuse "the stand-in does not know this command" ;;
     esac
@@ -69,7 +77,7 @@ start_peer() {
 
 init() {
     [ ! -e "etc/raft/$1.json" ] || refuse "this machine has the cluster already"
-    if [ -e use_vmac ] && [ -e units/keepalived.active ]; then refuse "keepalived has the address"; fi
+    if [ -e needs-early-stop ] && [ -e units/keepalived.active ]; then refuse "keepalived has the address"; fi
     settings=$*
     start_peer "$1"
     echo "Next: raftctl invite $1 | ssh db2 raftctl join && raftctl invite $1 | ssh db3 raftctl join"
@@ -85,13 +93,14 @@ join() {
 leave() {
     data=var/lib/raft/$1
     [ -e "etc/raft/$1.json" ] || refuse "this machine has no such cluster"
-    if [ "$2" = --undo ] && [ -e one-of-several ] && [ -e "$data/log" ]; then
-        echo "Next: $call"
+    if [ "$2" = --undo ] && [ -e "one-of-several.$1" ] && [ -e "$data/log" ]; then
         refuse "this machine is one of several members"
     fi
+    case $* in *--force*) ;; *--undo*) [ ! -e recovered ] || refuse "add --force" ;; esac
+    case $* in *--dry-run) return 0 ;; esac
     turn_off "units/raftd@$1.enabled" "units/raftd@$1.active"
     [ "$2" = --undo ] || return 0
-    turn_off "etc/raft/$1.json" "etc/raft/$1.key" one-of-several
+    turn_off "etc/raft/$1.json" "etc/raft/$1.key" "units/raftd@$1.settings" "one-of-several.$1"
     if [ -e "$data/log" ]; then "$REAL/mkdir" -p "$data.undone/1" && "$REAL/mv" "$data"/* "$data.undone/1"; fi
 }
 
@@ -119,13 +128,18 @@ case $call in
 # A shell cannot see a failure in the background. The commands that ask this peer fail instead.
 "raftd --config "*) exec "$REAL/sleep" 90 ;;
 "ssh "*) ssh "$@" ;;
+# These calls only ask a question, so their exit status is an answer and not a failure.
+"systemctl is-active "*) [ -e "units/${call##* }.active" ] ;;
+"ip address") [ -e units/keepalived.active ] && echo "inet 10.0.1.99/24" ;;
+"raftctl update web" | "raftctl update web2") [ -e "etc/raft/$2.json" ] ;;
 *)
     record_call
     case $call in
     "raftctl "* | "systemctl "*) "$program" "$@" ;;
+    "systemd-run "*) systemd_run "$@" ;;
     # A data directory is often a disk of its own.
     "mv ./var/lib/raft/web "*) refuse "a mount point cannot be moved" ;;
-    "cp "* | "find "* | "mkdir "* | "mv "* | "rm "* | "sed "*) real "$@" ;;
+    "cp "* | "find "* | "ls "* | "mkdir "* | "mv "* | "rm "* | "sed "*) real "$@" ;;
     "leases init") [ -e units/raftd@dhcp.active ] && "$REAL/cat" var/lib/raft/dhcp/log ;;
     # A second migration would damage the data.
     "migrate "*) echo migrated >>done/migrate ;;

@@ -14,9 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 MACHINES = ("db1", "db2", "db3")
-PROGRAMS = ("cp", "dpkg", "find", "kubectl", "leases", "migrate", "mkdir", "mv", "raftctl", "raftd", "reboot", "rm",
-            "sed", "ssh", "systemctl")
-REAL_PROGRAMS = ("cat", "cp", "find", "mkdir", "mv", "rm", "sed", "sleep")
+PROGRAMS = ("cp", "dpkg", "find", "ip", "kubectl", "leases", "ls", "migrate", "mkdir", "mv", "raftctl", "raftd",
+            "reboot", "rm", "sed", "ssh", "systemctl", "systemd-run")
+REAL_PROGRAMS = ("cat", "cp", "find", "ls", "mkdir", "mv", "rm", "sed", "sleep")
+HARMLESS_PROGRAMS = ("grep", "seq", "sh")
 BASH = shutil.which("bash")
 
 # The reader's shell. It prints no status if the block closes it, or leaves `set -e` for the final `false`.
@@ -34,7 +35,8 @@ LINE_BY_LINE = """\
 while IFS= read -r line; do
     command+=$line$'\\n'
     # Like a prompt, this reads no further than to the end of a command before it runs that command.
-    if [[ $line != *\\\\ ]] && "$BASH" -n <<<"$command" 2>/dev/null; then
+    # For an unfinished here-document, `bash -n` only prints a warning.
+    if [[ $line != *\\\\ ]] && [[ -z $("$BASH" -n <<<"$command" 2>&1) ]]; then
         eval "$command"
         status=$? command=
     fi
@@ -65,6 +67,8 @@ def programs():
         Path(directory.name, folder).mkdir()
         for name in names:
             Path(directory.name, folder, name).symlink_to(stand_in if folder == "bin" else shutil.which(name))
+    for name in HARMLESS_PROGRAMS:
+        Path(directory.name, "bin", name).symlink_to(shutil.which(name))
     return Path(directory.name)
 
 
@@ -100,15 +104,19 @@ class Machines:
         return {re.sub(r"(?<=\.undone/)\w+/", "", str(path.relative_to(self.root))): path.read_text(encoding="utf-8")
                 for name in MACHINES for path in (self.root / name).rglob("*") if path.is_file()}
 
-    def paste(self, block, failing="", machine="db1", reading=AT_ONCE):
-        """Runs a block in which the call `failing` fails. Absolute paths lead into the machine's folder."""
+    def paste(self, block, failing="", machine="db1", reading=AT_ONCE, is_late=False):
+        """Runs a block in which the call `failing` fails, after its effect if it `is_late`.
+
+        Absolute paths lead into the machine's folder.
+        """
         calls = self.root / "calls"
         calls.write_text("", encoding="utf-8")
-        environment = {"PATH": programs() / "bin", "REAL": programs() / "real", "CALLS": calls, "FAILING": failing}
+        environment = {"PATH": programs() / "bin", "REAL": programs() / "real", "CALLS": calls,
+                       "FAILING_LATE" if is_late else "FAILING": failing}
         # A peer that the block leaves running keeps the output open, until the timeout fails the test.
         done = subprocess.run([BASH, "-c", SESSION.replace("READ_THE_BLOCK", reading)],
-                              input=re.sub(r"(?<=[ <>])/", "./", block), cwd=self.root / machine, env=environment,
-                              capture_output=True, text=True, check=False, timeout=60)
+                              input=re.sub(r"(?<=[ <>])/(?!dev/null)", "./", block), cwd=self.root / machine,
+                              env=environment, capture_output=True, text=True, check=False, timeout=60)
         return Outcome(calls.read_text(encoding="utf-8").splitlines(), done.stdout, done.stderr)
 
 

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from risky_blocks import SWITCH, WAY_BACK
+from keepalived_steps import RECOVERY, TWO_SERVERS, UNIT, VMAC, clusters
 from stand_ins import MACHINES
 
 
@@ -14,21 +14,22 @@ class Fault:
     call: str
     until_fixed: dict[str, str]
     lasting: dict[str, str] = field(default_factory=dict)
+    # Whether the call fails only after it has had its effect, as when the connection ends before the answer.
+    is_late: bool = False
 
 
 def db3_is_down(call):
     # The machine has also missed its removal.
-    return Fault("db3 is down", call, {"db3/down": ""}, lasting={"db3/one-of-several": ""})
+    return Fault("db3 is down", call, {"db3/down": ""}, lasting={"db3/one-of-several.web": ""})
 
 
 # The faults that do more than fail one call.
 FAULTS = {
     "Change the configuration": [Fault("a typo", "ssh db2 raftctl join", {"db1/etc/raft/web.json": "typo\n"})],
-    WAY_BACK: [db3_is_down("ssh -n db3 raftctl leave web --undo"),
-               Fault("the cluster has not shrunk", "raftctl leave web --undo", {"db1/one-of-several": ""})],
     "Go back to the plain service": [db3_is_down("ssh db3 raftctl leave web --undo")],
     "Go back to a plain dnsmasq": [Fault("a client gets a lease after a refusal", "raftctl leave dhcp --undo",
-                                         {"db1/one-of-several": "", "db1/var/lib/raft/dhcp/log": "fewer leases\n"})],
+                                         {"db1/one-of-several.dhcp": "",
+                                          "db1/var/lib/raft/dhcp/log": "fewer leases\n"})],
 }
 
 
@@ -37,22 +38,36 @@ def files_before(block):
     files = {"db1/cluster.json": "{}\n", "db1/store.jsonl": "a backup\n",
              "db1/var/lib/misc/dnsmasq.leases": "old leases\n",
              "db1/etc/systemd/system/nginx.service.d/raft-web.conf": "a gate\n"}
-    units = ["keepalived" if block.section == SWITCH else "nginx"]
-    if "init web " not in block.text:
-        cluster = "dhcp" if "dhcp" in block.text else "web"
-        units.append(f"raftd@{cluster}")
-        for name in MACHINES:
-            files |= {f"{name}/etc/raft/{cluster}.json": f"the settings of {name}\n",
-                      f"{name}/etc/raft/{cluster}.key": "a key\n", f"{name}/var/lib/raft/{cluster}/log": "the store\n"}
-    files |= {f"{name}/units/{unit}.{state}": "" for name in MACHINES for unit in units
-              for state in ("enabled", "active")}
+    cluster = next((name for name in ("dhcp", "web2") if name in block.text and "init web" not in block.text), "web")
+    for name in MACHINES:
+        files |= running(name, "nginx") | ({} if "init web " in block.text else member(name, cluster))
     if block.section == "Replace a machine":
-        files["db1/one-of-several"] = ""
+        files["db1/one-of-several.web"] = ""
     if "a replaced log" in block.variants:
         files["db1/var/lib/raft/web/log.replaced"] = "lost changes\n"
-    if "use_vmac" in block.variants:
-        files["db1/use_vmac"] = ""
-    if "two servers" in block.variants:
-        files = {path: text for path, text in files.items() if "db3/units/keepalived" not in path}
-        files["db3/lacks-keepalived"] = ""
     return files
+
+
+def files_with_keepalived(setup):
+    """Returns the state of the machines before the switch from keepalived."""
+    files = running("db1", "keepalived") | running("db2", "keepalived")
+    files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else running("db3", "keepalived")
+    return files | ({"db1/needs-early-stop": ""} if VMAC in setup or UNIT in setup else {})
+
+
+def files_with_raft(setup):
+    """Returns the state of the machines on the way back to keepalived, when the clusters have shrunk to db1."""
+    files = {path: text for name in MACHINES for cluster in clusters(setup)
+             for path, text in member(name, cluster).items()}
+    files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else {}
+    return files | ({"db1/recovered": ""} if RECOVERY in setup else {})
+
+
+def running(machine, unit):
+    return {f"{machine}/units/{unit}.enabled": "", f"{machine}/units/{unit}.active": ""}
+
+
+def member(machine, cluster):
+    return running(machine, f"raftd@{cluster}") | {
+        f"{machine}/etc/raft/{cluster}.json": f"the settings of {machine}\n",
+        f"{machine}/etc/raft/{cluster}.key": "a key\n", f"{machine}/var/lib/raft/{cluster}/log": "the store\n"}

@@ -4,7 +4,7 @@ import functools
 import re
 from dataclasses import dataclass
 
-from risky_blocks import Block, code, printed_blocks
+from risky_blocks import Block, printed_blocks
 from stand_ins import Machines, Outcome, is_complete
 from starting_points import files_before
 
@@ -23,8 +23,8 @@ def repeat_the_block(failure):
     failure.machines.paste(failure.block.text)
 
 
-def continue_from_the_command(failure, separators=r"(&&\s*|\n)"):
-    steps = split(failure.block.text, separators)
+def continue_from_the_command(failure):
+    steps = split(failure.block.text)
     position = next(position for position, calls in enumerate(calls_of_steps(failure.block, steps))
                     if failure.call in calls)
     failure.machines.paste("".join(steps[position:]))
@@ -36,14 +36,10 @@ def calls_of_steps(block, steps):
         return [machines.paste(f"{step}\ntrue\n").calls for step in steps]
 
 
-def continue_from_the_line(failure):
-    continue_from_the_command(failure, separators=r"(\n)")
-
-
-def split(text, separators):
+def split(text):
     """Splits a block into steps, each with its separator. What is in braces or parentheses stays together."""
     steps, step = [], ""
-    parts = re.split(separators, text)
+    parts = re.split(r"(&&\s*|\n)", text)
     for part, separator in zip(parts[::2], parts[1::2], strict=False):
         step += part + separator
         if not part.endswith("\\") and is_complete(f"{step}\ntrue\n"):
@@ -60,36 +56,25 @@ def run_the_printed_commands(failure):
         continue_from_the_command(failure)
 
 
-def obey_the_error_and_repeat(failure):
-    for printed in re.findall(r"^Next: (.*\n)", failure.outcome.output, re.MULTILINE):
-        failure.machines.paste(printed)
-    repeat_the_block(failure)
-
-
 def delete_the_copy_and_repeat(failure):
     failure.machines.paste("rm -rf rescue\n")
     repeat_the_block(failure)
 
 
 def finish_on_that_machine(failure):
-    """Clears the machine of the failed call if it still has the cluster, and starts keepalived if the page says so."""
+    """Clears the machine of the failed call if it still has the cluster."""
     remote = re.match(r"ssh (?:-n )?(\S+)", failure.call)
     machine = remote[1] if remote else "db1"
     if f"{machine}/etc/raft/web.json" in failure.machines.state():
         [clearing] = [block for block in printed_blocks() if block.section == "Replace a machine"]
         failure.machines.paste(clearing.text, machine=machine)
-    for command in code(failure.block.advice):
-        if command == "systemctl enable --now keepalived":
-            failure.machines.paste(f"{command}\n", machine=machine)
 
 
 # The words of a page, the failed calls that they are for, and what they mean. The first match counts.
 ADVICE = [
-    (r"commands that end \[Replace a machine\]", r"ssh |systemctl enable", finish_on_that_machine),
-    (r"do what the error says, and repeat the block", r"raftctl ", obey_the_error_and_repeat),
+    (r"commands that end \[Replace a machine\]", r"ssh ", finish_on_that_machine),
     (r"delete the directory `rescue` after each attempt", r"", delete_the_copy_and_repeat),
-    (r"repeat the whole block", r"", repeat_the_block),
-    (r"continue from that line", r"", continue_from_the_line),
+    (r"repeat the whole block|repeat th(at|is) step", r"", repeat_the_block),
     (r"continue from the failed command", r"", continue_from_the_command),
 ]
 
