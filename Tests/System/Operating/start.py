@@ -163,13 +163,13 @@ class Start:
         wait(lambda: words in host.enter("sh", "-c", line).stdout, f"{line} prints {words!r}", 30)
 
     def roll_out(self, section, holding="raftctl update"):
-        """Runs a block with `raftctl update` on db1, and then the commands that it prints. Returns their output."""
+        """Runs a block with `update` or `init` on db1, and then the commands that it prints. Returns their output."""
         return self.run_printed_commands(self.type(self.hosts[0], section, holding))
 
     def run_printed_commands(self, said):
-        """Runs the commands that `update` has printed on the first machine, and returns their output."""
-        lines = re.findall(r"^  (\S.*)$", said.partition("\nNext, ")[2], re.MULTILINE)
-        check(lines, f"update prints no commands: {said}")
+        """Runs the commands that `update` or `init` has printed on the first machine, and returns their output."""
+        lines = re.findall(r"^  (\S.*)$", said.partition("Next, run:")[2], re.MULTILINE)
+        check(lines, f"no commands are printed: {said}")
         return "".join(self.type_line(self.hosts[0], line) for line in lines)
 
     def settles(self):
@@ -482,6 +482,7 @@ def start_over(start):
     start.manual.compare_output(RESCUE, first.type("\n".join(start.manual.commands(RESCUE))))
     for host in start.hosts:
         start.type(host, START_OVER, "leave")
+    start.roll_out(START_OVER, "raftctl init")
     start.type(first, START_OVER, "import")
     start.roll_out(START_OVER)
     check(start.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the new cluster has the store")
