@@ -287,6 +287,8 @@ def the_way_back_from_two_clusters_outlives_its_connection(site):
     site.follow(WAY_BACK, (2, 3), TWO_ADDRESSES)
     programs = site.hang_up_during(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES), lambda: not site.holders(ADDRESS))
     check(programs == ["keepalived"], f"db1 runs {programs}")
+    left = site.hosts[0].type("ls /etc/raft")
+    check("web" not in left, f"db1 still has {left}")
     site.follow(WAY_BACK, [5], TWO_ADDRESSES)
     wait(lambda: (site.holders(ADDRESS), site.holders(SECOND_ADDRESS)) == (["db1"], ["db2"]),
          "each address is on its own server", 60)

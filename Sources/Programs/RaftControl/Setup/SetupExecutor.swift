@@ -264,7 +264,8 @@ struct SetupExecutor {
             "mkdir -p -m 700 \(target) && find \(paths.dataDirectory)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
         )
         FileUtilities.removeIfEmpty(paths.dataDirectory)
-        try console.write(lines: ["The former data of \(paths.name) is in \(target)."])
+        // If the operator's connection has ended, the remaining steps must still run.
+        try? console.write(lines: ["The former data of \(paths.name) is in \(target)."])
     }
 }
 
