@@ -246,12 +246,21 @@ def go_back_to_keepalived(site):
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
 
 
-def the_switch_to_a_unit_outlives_its_connection(site):
+def a_failed_switch_to_a_unit_leaves_the_server_running(site):
     """HAProxy cannot start without the address, and uses up its start limit if it is started too early."""
     first = site.hosts[0]
     site.follow(SWITCH, [2])
-    site.configure(STARTING, listening_at=ADDRESS)
+    site.configure("", listening_at=ADDRESS)
     first.type("systemctl restart haproxy")
+    block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("'curl -fsS localhost'", "false --untried-check --check-grace 1s")
+    said = first.type(block, status=1)
+    check("undoing init" in said and running(first, "haproxy", "raftd@web") == ["haproxy"], said)
+    check(site.settles() is first, "db1 serves")
+
+
+def the_switch_to_a_unit_outlives_its_connection(site):
+    first = site.hosts[0]
+    site.configure(STARTING, listening_at=ADDRESS)
     block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS)
     programs = site.hang_up_during(block, lambda: first.read("/etc/raft/web.setup"))
     check(programs == ["raftd@web"], f"db1 runs {programs}")
@@ -297,7 +306,8 @@ def the_way_back_from_two_clusters_outlives_its_connection(site):
 
 
 STEPS = [run_keepalived, keepalived_outlasts_a_refused_check, type_the_recipe, run_raftd, add_the_mail_hook,
-         the_address_passes_over_a_dead_spare, go_back_to_keepalived, the_switch_to_a_unit_outlives_its_connection,
+         the_address_passes_over_a_dead_spare, go_back_to_keepalived,
+         a_failed_switch_to_a_unit_leaves_the_server_running, the_switch_to_a_unit_outlives_its_connection,
          keepalived_returns_although_leave_cannot_start_the_unit, a_failed_second_init_gives_both_addresses_back,
          switch_two_addresses_with_a_witness, the_way_back_from_two_clusters_outlives_its_connection]
 

@@ -52,6 +52,7 @@ def files_with_keepalived(setup):
     """Returns the state of the machines before the switch from keepalived."""
     files = running("db1", "keepalived") | running("db2", "keepalived")
     files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else running("db3", "keepalived")
+    files |= {"db1/units/haproxy.active": ""} if UNIT in setup else {}
     return files | ({"db1/needs-early-stop": ""} if VMAC in setup or UNIT in setup else {})
 
 
