@@ -204,7 +204,8 @@ def deploy_a_version_with_errors(walk):
     before = walk.starts()
     [line] = walk.manual.commands(DEPLOY, "--monitor")
     said = leader.type(line, status=1)
-    check("the service on db1 failed its check; db2 is not drained, and the service runs on db2" in said, said)
+    check("the service on db1 failed its check: exited with status 22" in said, said)
+    check("error: 403; db2 is not drained, and the service runs on db2" in said, said)
     is_rolled_back(walk, before)
     check("db3" not in walk.starts() - before, "no other follower gets a try")
     # db3 still has the old version, and could take over.
