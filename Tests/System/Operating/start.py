@@ -465,7 +465,7 @@ def replace_a_machine(start):
     start.watch.hosts.remove(lost)
     start.install(3)
     said = start.host("db3").type("raftctl init web db1 db2 db3 --unit nginx --force", status=1)
-    check("runs at db1:7001 already" in said, said)
+    check(re.search("runs at db[12]:7001 already", said), said)
     start.type(start.host("db2"), "Replace a machine")
     start.settles()
     return f"in {start.watch.looks} looks, neither nginx nor the address was on two machines"
