@@ -20,7 +20,9 @@ internal import Raft
 ///
 /// *Extra checks* between the regular ones look for the first pass, so that `raftctl drain` does not
 /// have to wait for a long interval. They decide nothing: their failures are ignored, their pass
-/// does not end the grace period, and they are killed when a regular check is due.
+/// does not end the grace period, and they are killed when a regular check is due. With an interval
+/// of 30 s, a server that loads for 45 s fails only the regular check at 30 s. An extra check sees
+/// it work at about 45 s, and the next regular one still comes at 60 s.
 struct HealthCheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         /// No check is running, and the next one starts at `until`.
@@ -49,8 +51,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private let isOfMachine: Bool
     /// When the next regular check is due.
     ///
-    /// That is one interval after the previous one has started if it tests the machine, and
-    /// otherwise one interval after its end.
+    /// Checks of the machine start one interval apart. A run's check starts one interval after the
+    /// previous regular one has ended.
     private var nextRegularStart: Instant
     private var consecutiveFailures: UInt32 = 0
     private var lastCheckStart = Instant.zero
@@ -153,6 +155,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         graceEndTime = now + plan.startupGrace
         nextRegularStart = now + plan.interval
         endExtraChecks()
+        // An extra check that survives its kill must not count before the new regular time.
         if case .killed = phase, isExtraCheck { markKilled(at: now) }
         // With the default interval, a run's regular checks come as often as extra ones would.
         if !isOfMachine, !isDisabled, !isPassing, plan.interval > Self.extraCheckInterval {
@@ -254,6 +257,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
 
     private func nextExtraStart(after now: Instant) -> Instant? {
         guard let period = extraChecksPeriod, now < period.upperBound else { return nil }
+        // The check that has just ended began before the move, so the first extra one is overdue.
         guard lastCheckStart >= period.lowerBound else { return now }
         let soon = now + Self.quickCheckInterval
         let isQuick = soon < period.lowerBound + HealthCheckPlan.quickChecksTime
