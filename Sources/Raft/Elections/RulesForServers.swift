@@ -31,9 +31,7 @@ extension RaftNode {
     ///
     /// If the peer already is a follower, its election timer keeps running.
     mutating func becomeFollower(_ step: inout Step) {
-        var follower = Follower(
-            timer: role.follower?.timer
-                ?? ElectionTimer(deadline: step.randomElectionDeadline(timing)))
+        var follower = Follower(timer: role.follower?.timer ?? step.makeElectionTimer(timing))
         follower.timer.stopYielding()
         carryOverFailureDetection(to: &follower)
         // A leader's lease also relies on the leader itself, up to the moment that it steps down.

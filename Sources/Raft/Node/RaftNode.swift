@@ -191,8 +191,7 @@ public struct RaftNode: Hashable, Sendable {
         heartbeats = HeartbeatSchedule(
             from: durable.isEmpty ? now : now + timing.heartbeatPeriod, followers: others.count,
             timing)
-        let timeout = random.randomDuration(from: timing.electionTimeout)
-        var follower = Follower(timer: ElectionTimer(deadline: now + timeout))
+        var follower = Follower(timer: ElectionTimer(startingAt: now, timing, using: &random))
         follower.lastContact = durable.isEmpty ? nil : now
         if timing.isProbing, durable.votingRights != nil {
             follower.postRestartProbing = PostRestartProbing(

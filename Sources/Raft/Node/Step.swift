@@ -82,9 +82,9 @@ struct Step {
         output.promises.snapshot = snapshot
     }
 
-    /// Returns the end of a new, random election timeout (§5.2).
-    mutating func randomElectionDeadline(_ timing: Timing) -> Instant {
-        now + randomDuration(from: timing.electionTimeout)
+    /// Returns a timer that starts now, with a new random election timeout (§5.2).
+    mutating func makeElectionTimer(_ timing: Timing) -> ElectionTimer {
+        ElectionTimer(startingAt: now, timing, using: &generator)
     }
 
     /// Returns a uniformly distributed random duration from `range`, in whole microseconds.

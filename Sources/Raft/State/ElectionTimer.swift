@@ -20,6 +20,15 @@ struct ElectionTimer: Hashable, Sendable {
 
     init(deadline: Instant) { self.deadline = deadline }
 
+    /// Starts a new election timeout, as after a heartbeat or a granted vote.
+    ///
+    /// "Election timeouts are chosen randomly from a fixed interval" (§5.2). If peer 2 draws 480 ms
+    /// and peer 3 draws 350 ms, then peer 3 asks for votes while peer 2 is still waiting.
+    init(startingAt now: Instant, _ timing: Timing, using generator: inout SplitMix64) {
+        let timeout = generator.randomDuration(from: timing.electionTimeout)
+        deadline = now + timeout
+    }
+
     /// The time at which the timer expires.
     var expiry: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
 
@@ -30,15 +39,12 @@ struct ElectionTimer: Hashable, Sendable {
 
     // MARK: The election timeout
 
-    /// Starts a new timeout and forgets everything else, as after a heartbeat or a granted vote.
-    mutating func reset(to deadline: Instant) { self = ElectionTimer(deadline: deadline) }
-
-    /// Starts a new timeout because this peer begins a pre-vote, which uses up its slot.
+    /// Continues as the `new` timer because this peer begins a pre-vote, which uses up its slot.
     ///
     /// The timer remembers that it has yielded, or two peers could yield to each other for ever.
-    mutating func restartForPreVote(until deadline: Instant) {
-        assert(deadline >= yieldedUntil ?? .zero, "a peer does not campaign while it yields")
-        self.deadline = deadline
+    mutating func restartForPreVote(as new: ElectionTimer) {
+        assert(new.deadline >= yieldedUntil ?? .zero, "a peer does not campaign while it yields")
+        deadline = new.deadline
         slot = nil
     }
 

@@ -131,7 +131,7 @@ public struct Follower: Hashable, Sendable {
     /// Restarts the election timer with a new random timeout, and cancels any pre-vote or early
     /// election.
     mutating func resetElectionTimer(_ timing: Timing, _ step: inout Step) {
-        timer.reset(to: step.randomElectionDeadline(timing))
+        timer = step.makeElectionTimer(timing)
         preVote = nil
     }
 

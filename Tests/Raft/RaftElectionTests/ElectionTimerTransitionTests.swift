@@ -47,14 +47,11 @@ struct ElectionTimerTransitionTests {
         #expect(timer.expiry == at(10))
     }
 
-    @Test("a pre-vote uses up the slot, but only a reset lets the peer yield again")
+    @Test("a pre-vote uses up the slot, but does not let the peer yield again")
     mutating func restart() {
         timer.yield(until: at(40))
-        timer.restartForPreVote(until: at(400))
+        timer.restartForPreVote(as: ElectionTimer(deadline: at(400)))
         #expect(timer.expiry == at(400) && timer.hasYielded && !timer.hasSlot)
-        timer.scheduleSlot(at: at(50))
-        timer.reset(to: at(700))
-        #expect(timer == ElectionTimer(deadline: at(700)))
     }
 
     @Test("extending the timeout never shortens it")

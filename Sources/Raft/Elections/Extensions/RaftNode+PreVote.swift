@@ -14,7 +14,7 @@ extension RaftNode {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
         }
-        role.follower?.timer.restartForPreVote(until: step.randomElectionDeadline(timing))
+        role.follower?.timer.restartForPreVote(as: step.makeElectionTimer(timing))
         guard isWillingToLead(at: step.now) else { return }
         let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
         var campaign = Campaign(
