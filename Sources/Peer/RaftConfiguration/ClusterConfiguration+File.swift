@@ -100,11 +100,13 @@ extension ClusterConfiguration {
 extension ClusterConfiguration {
     /// A summary of the configuration for users, as a list of sentences.
     ///
-    /// The first describes the timing, and the second the peers' priorities. A third is added if
-    /// the file forbids bootstrapping a cluster.
+    /// They describe the timing and the peers' priorities. They also say if the file turns the fast
+    /// failover off, or forbids bootstrapping a cluster.
     package var summary: [String] {
         let joining = "a peer with an empty disk joins this cluster, and never creates another"
-        return [timingSummary, prioritySummary] + (mayBootstrap ? [] : [joining])
+        let slow = #"with "fastFailover": false, that wait also follows a crash of the leader"#
+        return [timingSummary] + (timing.failover == .timeoutOnly ? [slow] : []) + [prioritySummary]
+            + (mayBootstrap ? [] : [joining])
     }
 
     private var timingSummary: String {
@@ -141,7 +143,7 @@ extension ClusterConfiguration {
 }
 
 extension Timing {
-    /// Reads the heartbeat interval, the election timeouts and the `probing` setting from a cluster
+    /// Reads the heartbeat interval, the election timeouts and the failover mode from a cluster
     /// file.
     init(_ file: ConfigurationValue) throws(ConfigurationError) {
         let shortestLimit = UInt64(Self.longestMinimumTimeout.milliseconds)
@@ -168,6 +170,23 @@ extension Timing {
         self.init(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
-            isProbing: try file["probing", default: .bool(true)].boolean())
+            failover: try FailoverMode(file))
+    }
+}
+
+extension FailoverMode {
+    /// Reads the settings `fastFailover` and `probing` from a cluster file.
+    fileprivate init(_ file: ConfigurationValue) throws(ConfigurationError) {
+        let isFast = try file["fastFailover", default: .bool(true)].boolean()
+        let probing = file["probing", default: .bool(isFast)]
+        switch (isFast, try probing.boolean()) {
+        case (true, true): self = .fast
+        case (true, false): self = .withoutProbing
+        case (false, false): self = .timeoutOnly
+        case (false, true):
+            throw probing.invalidValueError(
+                expecting: #"false, because "fastFailover": false turns probing off"#,
+                found: "true; remove one of the two settings")
+        }
     }
 }

@@ -9,7 +9,7 @@ extension ClusterConfiguration {
     /// membership changes.
     package var file: ClusterFile {
         ClusterFile(
-            peers: listedPeers.map(ClusterFile.Peer.init), isProbing: timing.isProbing,
+            peers: listedPeers.map(ClusterFile.Peer.init), failover: timing.failover,
             isPreempting: isPreempting, mayBootstrap: mayBootstrap)
     }
 

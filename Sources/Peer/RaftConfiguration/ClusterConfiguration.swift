@@ -127,8 +127,8 @@ extension ClusterConfiguration {
         }
         try file.requireKnownKeys(
             [
-                "cluster", "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing",
-                "preempt", "bootstrap", "keyFile", "unsigned", "logLevel", "peers",
+                "cluster", "heartbeatMilliseconds", "electionTimeoutMilliseconds", "fastFailover",
+                "probing", "preempt", "bootstrap", "keyFile", "unsigned", "logLevel", "peers",
             ], expecting: "an object with the keys cluster and peers")
         cluster = try file["cluster"].clusterName()
         timing = try Timing(file)

@@ -31,8 +31,8 @@ package struct ClusterFile: Hashable, Sendable {
 
     package var peers: [Peer]
 
-    /// Whether a follower probes a leader whose heartbeat is late.
-    package var isProbing: Bool
+    /// How the followers find out that their leader is lost.
+    package var failover: FailoverMode
 
     /// Whether a leader hands over to a healthy peer that has a higher priority.
     package var isPreempting: Bool
@@ -41,9 +41,11 @@ package struct ClusterFile: Hashable, Sendable {
     /// operator.
     package var mayBootstrap: Bool
 
-    package init(peers: [Peer], isProbing: Bool, isPreempting: Bool, mayBootstrap: Bool = true) {
+    package init(
+        peers: [Peer], failover: FailoverMode, isPreempting: Bool, mayBootstrap: Bool = true
+    ) {
         self.peers = peers
-        self.isProbing = isProbing
+        self.failover = failover
         self.isPreempting = isPreempting
         self.mayBootstrap = mayBootstrap
     }

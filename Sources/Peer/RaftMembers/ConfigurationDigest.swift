@@ -46,7 +46,7 @@ package struct ConfigurationDigest: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - membership: The ids and the priorities of the members.
-    ///   - timing: The heartbeat interval, the election timeout, and whether probing is on.
+    ///   - timing: The heartbeat interval, the election timeout, and the failover mode.
     ///   - addresses: The addresses of the members, as they are written in the file.
     ///   - isPreempting: Whether a leader hands over to a healthy peer that has a higher priority.
     package init(
@@ -60,9 +60,10 @@ package struct ConfigurationDigest: Hashable, Sendable {
             let isDefault = priority == Membership.defaultPriority
             return "\(id) \(addresses[id] ?? "")" + (isDefault ? "" : " priority \(priority)")
         }
-        self.init(
-            membership, timing,
-            layout: lines + ["probing \(timing.isProbing)"] + (isPreempting ? ["preempt"] : []))
+        var settings = ["probing \(timing.isProbing)"]
+        if isPreempting { settings.append("preempt") }
+        if timing.failover == .timeoutOnly { settings.append("fastFailover false") }
+        self.init(membership, timing, layout: lines + settings)
     }
 
     /// Creates a digest from the two hashes in a datagram, or returns `nil` if either hash is

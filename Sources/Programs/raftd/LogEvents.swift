@@ -91,7 +91,8 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         electionLost (info)
           The peer has lost an election. Fields: term.
         electionStarted (info)
-          The peer starts an election. Fields: term, reason.
+          The peer starts an election. With "fastFailover": false, it names a timeout that has
+          expired. Fields: term, reason, timeoutMicroseconds.
         evenNumber (warning)
           The number of peers is even. Four peers survive no more failures than three.
         failingHandOver (warning)

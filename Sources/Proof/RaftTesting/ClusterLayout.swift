@@ -47,12 +47,15 @@ struct ClusterLayout {
             return #"{ "id": \#(id), "address": "\#(address)"\#(priority) }"#
         }
         let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
+        let failover =
+            timing.failover == .timeoutOnly
+            ? #""fastFailover": false"# : #""probing": \#(timing.isProbing)"#
         return """
             {
               "cluster": "\(clusterName)",
               "heartbeatMilliseconds": \(timing.heartbeatInterval.milliseconds),
               "electionTimeoutMilliseconds": \(timeouts.map(\.milliseconds)),
-              "probing": \(timing.isProbing),\(keyFile.map { "\n  \"keyFile\": \"\($0)\"," } ?? "")
+              \(failover),\(keyFile.map { "\n  \"keyFile\": \"\($0)\"," } ?? "")
               "peers": [
                 \(peers.joined(separator: ",\n    "))
               ]

@@ -141,6 +141,7 @@ extension Campaign {
     fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         slowestReply = .zero
         unansweredCampaigns = 0
+        expiredTimeout = nil
         requests.mapInstants(mapping)
     }
 }

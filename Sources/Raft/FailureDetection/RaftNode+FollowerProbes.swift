@@ -3,12 +3,11 @@
 extension RaftNode {
     /// Returns a new failure detector with which a leader notices that it is not answered.
     ///
-    /// The detector is off if the other peers are too few to elect a new leader, or if probing is
-    /// turned off and no service depends on the lease.
+    /// The detector is off if the other peers are too few to elect a new leader, or if the cluster
+    /// file says `"probing": false` and no service depends on the lease.
     func makeLeaderFailureDetector(at now: Instant) -> FailureDetector {
-        guard timing.isProbing || hasService, membership.isQuorum(where: { $0 != id }) else {
-            return .off
-        }
+        let isWanted = timing.failover != .withoutProbing || hasService
+        guard isWanted, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
 

@@ -26,8 +26,8 @@ package enum Reconfiguration: Hashable, Sendable {
 
     /// Reports whether this peer's disk is writable, unwritable or damaged.
     case storage(RaftNode.StorageState)
-    /// Sets whether a follower probes a leader whose heartbeat is late.
-    case probing(Bool)
+    /// Sets how the followers find out that their leader is lost.
+    case failover(FailoverMode)
 
     /// Sets whether this peer may help to bootstrap a new cluster while its disk is empty.
     case bootstrap(Bool)
@@ -58,7 +58,7 @@ package enum Reconfiguration: Hashable, Sendable {
     fileprivate var mayCauseWrite: Bool {
         switch self {
         case .write, .adopt, .saved, .storage: true
-        case .diskObserved, .file, .probing, .bootstrap, .quarantined, .leadsWhileLeaving,
+        case .diskObserved, .file, .failover, .bootstrap, .quarantined, .leadsWhileLeaving,
             .commitWholeLog,
             .skipAhead:
             false
@@ -116,7 +116,7 @@ extension RaftNode {
         case .storage(let storage):
             self.storage = storage
             if storage != .writable { role.follower?.preVote = nil }
-        case .probing(let isProbing): setLeaderProbing(isProbing, &step)
+        case .failover(let mode): setFailoverMode(mode, &step)
         case .bootstrap(let isAllowed): setBootstrapAllowed(isAllowed, &step)
         case .quarantined(let mustQuarantine):
             // A sole member has no leader to wait for, but its election timer may have just been
@@ -217,10 +217,10 @@ extension RaftNode {
         scheduleEarlyElection(after: nil, &step)
     }
 
-    private mutating func setLeaderProbing(_ isProbing: Bool, _ step: inout Step) {
-        timing.isProbing = isProbing
+    private mutating func setFailoverMode(_ mode: FailoverMode, _ step: inout Step) {
+        timing.failover = mode
         heartbeats.updateRoundCount(followers: others.count + learners.count, timing)
-        if !isProbing { role.follower?.failureDetector = .off }
+        if !timing.isProbing { role.follower?.failureDetector = .off }
         resetLeaderFailureDetector(at: step.now)
     }
 

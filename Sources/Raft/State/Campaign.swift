@@ -3,6 +3,11 @@ struct Campaign: Hashable, Sendable {
     var requests: RequestSchedule
     let cause: ElectionCause
 
+    /// The random election timeout that started this campaign, or `nil` if something else did.
+    ///
+    /// Only the log reads it.
+    var expiredTimeout: Duration?
+
     /// A former leader that seems to have failed, so that no vote is expected from it.
     ///
     /// It is `nil` if no leader is suspected.

@@ -7,6 +7,9 @@ struct ElectionTimer: Hashable, Sendable {
     /// current leader or granting vote to candidate" (Figure 2, Followers).
     private(set) var deadline: Instant
 
+    /// The random timeout that ends at `deadline`, or `nil` if the deadline has been moved since.
+    private var drawnTimeout: Duration?
+
     /// The time of an early election, or `nil` if the peer waits for the full timeout.
     ///
     /// A peer schedules an early election when the leader is known to be gone or the cluster is
@@ -27,6 +30,7 @@ struct ElectionTimer: Hashable, Sendable {
     init(startingAt now: Instant, _ timing: Timing, using generator: inout SplitMix64) {
         let timeout = generator.randomDuration(from: timing.electionTimeout)
         deadline = now + timeout
+        drawnTimeout = timeout
     }
 
     /// The time at which the timer expires.
@@ -39,17 +43,27 @@ struct ElectionTimer: Hashable, Sendable {
 
     // MARK: The election timeout
 
+    /// Returns the random timeout if it has expired, and `nil` if anything else starts an election.
+    func expiredTimeout(at now: Instant) -> Duration? {
+        now >= deadline && expiry == deadline ? drawnTimeout : nil
+    }
+
     /// Continues as the `new` timer because this peer begins a pre-vote, which uses up its slot.
     ///
     /// The timer remembers that it has yielded, or two peers could yield to each other for ever.
     mutating func restartForPreVote(as new: ElectionTimer) {
         assert(new.deadline >= yieldedUntil ?? .zero, "a peer does not campaign while it yields")
         deadline = new.deadline
+        drawnTimeout = new.drawnTimeout
         slot = nil
     }
 
     /// Lets the timeout last at least until `end`.
-    mutating func extend(until end: Instant) { deadline = max(deadline, end) }
+    mutating func extend(until end: Instant) {
+        guard end > deadline else { return }
+        deadline = end
+        drawnTimeout = nil
+    }
 
     // MARK: An early election
 
@@ -78,6 +92,7 @@ extension ElectionTimer {
     /// Replaces each stored instant by the result of `mapping`, for the state-space explorer.
     mutating func mapInstants(_ mapping: InstantMapping) {
         deadline = mapping(.electionStart, deadline)
+        drawnTimeout = nil
         slot = slot.map { mapping(.electionStart, $0) }
         yieldedUntil = yieldedUntil.map { mapping(.electionStart, $0) }
     }

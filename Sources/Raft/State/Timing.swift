@@ -16,9 +16,12 @@ public struct Timing: Hashable, Sendable {
     /// A new random timeout is drawn for every wait.
     public let electionTimeout: ClosedRange<Duration>
 
+    /// How the followers find out that their leader is lost.
+    package var failover: FailoverMode
+
     /// Whether a follower probes a leader whose heartbeat is late, so that it can detect a failure
     /// before the election timeout.
-    public package(set) var isProbing: Bool
+    public var isProbing: Bool { failover == .fast }
 
     /// How long before its expiry a lease must be renewed, so that the service has time to stop if
     /// the renewal fails.
@@ -57,9 +60,17 @@ public struct Timing: Hashable, Sendable {
         electionTimeout: ClosedRange<Duration> = .milliseconds(300) ... .milliseconds(600),
         isProbing: Bool = true
     ) {
+        self.init(
+            heartbeatInterval: heartbeatInterval, electionTimeout: electionTimeout,
+            failover: isProbing ? .fast : .withoutProbing)
+    }
+
+    package init(
+        heartbeatInterval: Duration, electionTimeout: ClosedRange<Duration>, failover: FailoverMode
+    ) {
         self.heartbeatInterval = heartbeatInterval
         self.electionTimeout = electionTimeout
-        self.isProbing = isProbing
+        self.failover = failover
         // These values are stored because every step needs them, and dividing a duration is slow.
         heartbeatPeriod = heartbeatInterval + heartbeatInterval / 50
         twoRoundsWindow = heartbeatPeriod * 3 / 2
@@ -67,6 +78,30 @@ public struct Timing: Hashable, Sendable {
         leaseDuration = electionTimeout.lowerBound * 99 / 100
         leaseWait = electionTimeout.lowerBound * 101 / 100
     }
+
+    /// The default timing with `"fastFailover": false`, as in the `cluster.json` of a checkout.
+    package static var timeoutOnly: Timing {
+        var timing = Timing()
+        timing.failover = .timeoutOnly
+        return timing
+    }
+}
+
+/// How the followers find out that their leader is lost.
+///
+/// The mode decides how soon an election starts, and who starts it. Safety does not depend on it.
+package enum FailoverMode: Hashable, Sendable {
+    /// The followers probe a late leader, and a dead leader's guard process names a successor.
+    case fast
+    /// The guard process names a successor, but only a timeout reveals a silent leader.
+    ///
+    /// This is `"probing": false` in the cluster file.
+    case withoutProbing
+    /// The followers wait for their random timeouts, as in the paper, even at the first start.
+    ///
+    /// This is `"fastFailover": false` in the cluster file. A living leader still hands over or
+    /// gives way as with `fast`.
+    case timeoutOnly
 }
 
 // A silent peer may only be slow, so a longer election timeout lets the service survive a longer

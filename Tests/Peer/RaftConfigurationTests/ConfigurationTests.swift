@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import RaftConfiguration
+import RaftMembers
 
 func configuration(_ json: String) throws(ConfigurationError) -> ClusterConfiguration {
     try ClusterConfiguration(json: [UInt8](json.utf8), fileName: "cluster.json")
@@ -53,11 +54,30 @@ struct ConfigurationTests {
                     electionTimeout: .milliseconds(300) ... .milliseconds(600), isProbing: true))
     }
 
+    @Test("fastFailover and probing choose one of three modes, which peers can tell apart")
+    func failoverModes() throws {
+        let rows: [(settings: String, mode: FailoverMode)] = [
+            (#""fastFailover":true"#, .fast), (#""probing":true"#, .fast),
+            (#""fastFailover":true,"probing":false"#, .withoutProbing),
+            (#""fastFailover":false"#, .timeoutOnly),
+            (#""fastFailover":false,"probing":false"#, .timeoutOnly),
+        ]
+        let files = try rows.map {
+            try configuration(
+                #"{\#($0.settings),"cluster":"a","peers":[{"id":1,"address":"localhost:1"}]}"#)
+        }
+        #expect(files.map(\.timing.failover) == rows.map(\.mode))
+        #expect(Set(files.map(\.digest.layout)).count == 3)
+        #expect(Set(files.map(\.digest.safety)).count == 1)
+        let isMentioned = files.map { $0.summary.contains { $0.contains("fastFailover") } }
+        #expect(isMentioned == rows.map { $0.mode == .timeoutOnly })
+    }
+
     @Test("setting an optional key to null is the same as omitting it")
     func nulls() throws {
         let keys = [
             "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing", "preempt", "keyFile",
-            "unsigned", "logLevel",
+            "unsigned", "logLevel", "fastFailover",
         ]
         let fields = keys.map { #""\#($0)":null,"# }.joined()
         let peer = #"{"id":1,"address":"localhost:1""#

@@ -49,8 +49,8 @@ private let goodPort = #""host:port" with a port from 1 to 65535 after the last 
 private let milliseconds = "a whole number of milliseconds"
 let note = "begin the key of a note with an underscore."
 let allKeys =
-    "The known keys are cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, bootstrap, keyFile,"
-    + " unsigned, logLevel, peers"
+    "The known keys are cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, fastFailover, probing, preempt,"
+    + " bootstrap, keyFile, unsigned, logLevel, peers"
 
 @Suite("Invalid configurations are rejected with a one-line error that names the JSON key")
 struct InvalidConfigurationTests {
@@ -154,6 +154,12 @@ struct InvalidConfigurationTests {
                 "electionTimeoutMilliseconds", "[300,5001]",
                 "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 400 to 5000, found "
                     + "5001; a failed leader has to be replaced within 5 s"),
+            InvalidConfiguration(
+                "fastFailover", "0", "fastFailover: expected true or false, found 0"),
+            InvalidConfiguration(
+                "fastFailover", #"false,"probing":true"#,
+                #"probing: expected false, because "fastFailover": false turns probing off, "#
+                    + "found true; remove one of the two settings"),
             InvalidConfiguration("probing", "1", "probing: expected true or false, found 1"),
             InvalidConfiguration(
                 "probing", "\"true\"",

@@ -32,6 +32,7 @@ struct ReloadTests {
         "a peer does not have to restart if the log level, probing, preemption, priorities or other peers change",
         arguments: [
             ("logLevel", #""debug""#), ("probing", "false"), ("preempt", "true"),
+            ("fastFailover", "false"),
             ("peers", #"[{"id":2,"address":"b:1","priority":2},{"id":1,"address":"a:2"}]"#),
             ("peers", #"[{"id":1,"address":"a:1"},{"id":3,"address":"c:1"}]"#),
         ])

@@ -21,7 +21,7 @@ struct Bench {
             let host = moved.contains(id) ? id + 10 : id
             return ClusterFile.Peer(id: NodeID(id), address: "host\(host):1", endpoint: nil)
         }
-        return ClusterFile(peers: peers, isProbing: false, isPreempting: false)
+        return ClusterFile(peers: peers, failover: .withoutProbing, isPreempting: false)
     }
 
     static func address(_ host: UInt64) -> SocketAddress { .init(.ipv4(UInt32(host)), port: 1) }

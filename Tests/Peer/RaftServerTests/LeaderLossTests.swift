@@ -15,6 +15,19 @@ struct LeaderLossTests {
         return rig
     }
 
+    @Test("without the fast failover, the candidate's log names the timeout that has expired")
+    func expiredTimeout() {
+        var rig = Rig(Rig.settings(timing: .timeoutOnly))
+        rig.heartbeat(from: 2)
+        let timeout = rig.server.node.deadline - rig.now
+        rig.lead([3])
+        #expect(
+            rig.messages(of: "electionStarted") == [
+                "starts an election in term 6, because its election timeout of "
+                    + "\(timeout.milliseconds) ms expired (drawn at random from 300 to 600 ms)"
+            ])
+    }
+
     /// Peer 3 asks for a vote in term 6, and sends its first heartbeat after `duration`.
     private func electPeer3(
         _ rig: inout Rig, because cause: ElectionCause, isOrdered: Bool,

@@ -54,6 +54,20 @@ struct ElectionTimerTransitionTests {
         #expect(timer.expiry == at(400) && timer.hasYielded && !timer.hasSlot)
     }
 
+    @Test("the timer names its random timeout only if that is what has expired")
+    func expiredTimeout() {
+        var generator = SplitMix64(seed: 1)
+        let drawn = ElectionTimer(startingAt: .zero, Timing(), using: &generator)
+        #expect(drawn.expiredTimeout(at: drawn.deadline) == drawn.deadline - .zero)
+        #expect(drawn.expiredTimeout(at: at(299)) == nil)
+        var withSlot = drawn
+        withSlot.scheduleSlot(at: at(20))
+        #expect(withSlot.expiredTimeout(at: at(700)) == nil)
+        var extended = drawn
+        extended.extend(until: at(700))
+        #expect(extended.expiredTimeout(at: at(700)) == nil)
+    }
+
     @Test("extending the timeout never shortens it")
     mutating func extending() {
         timer.extend(until: at(400))

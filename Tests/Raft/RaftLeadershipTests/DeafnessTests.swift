@@ -38,10 +38,11 @@ struct DeafnessTests {
     }
 
     @Test(
-        "a leader that receives nothing for a whole lease period probes its followers 4 times, 20 ms apart"
+        "a leader that receives nothing for a whole lease period probes its followers 4 times, 20 ms apart",
+        arguments: [Timing(), .timeoutOnly]
     )
-    func asks() {
-        var node = leader()
+    func asks(timing: Timing) {
+        var node = leader(timing: timing)
         #expect(probes(&node, for: .milliseconds(600)) == [297, 317, 337, 357])
         #expect(node.node.isLeader)
     }

@@ -90,7 +90,7 @@ struct HookTests {
         arguments: [200, 3_333], [false, true])
     func lone(timeout: Int, isProbing: Bool) {
         var timing = Timing(shortestTimeout: .milliseconds(timeout))
-        timing.isProbing = isProbing
+        timing.failover = isProbing ? .fast : .withoutProbing
         let settings = Rig.settings(timing: timing)
         var rig = Rig(settings, hasHook: true)
         rig.heartbeat(from: 2, configuration: settings.digest)

@@ -35,6 +35,18 @@ struct LastWillTests {
         #expect(first == [.zero, .milliseconds(100)], "two at the same time would split the votes")
     }
 
+    @Test("without the fast failover the last will names no successor, and a reload changes that")
+    func timeoutOnly() {
+        let timeoutOnly = Rig.settings(timing: .timeoutOnly)
+        var leader = Rig(timeoutOnly)
+        leader.lead()
+        #expect(leader.wills.allSatisfy { $0.messages.isEmpty })
+        leader.take(.configurationRead(ConfigurationChange(file: Rig.settings().file)))
+        #expect(addresses(in: leader.wills.last) == ["10.0.0.2:7001"])
+        leader.take(.configurationRead(ConfigurationChange(file: timeoutOnly.file)))
+        #expect(leader.wills.last?.messages.isEmpty == true)
+    }
+
     @Test("after a reload, the last will carries the digest of the new cluster file")
     func reload() throws {
         var rig = Rig()
@@ -192,7 +204,7 @@ struct LastWillTests {
     @Test("the delay for the second-best successor grows within a term, up to 500 ms")
     func longestRoundTrip() {
         var timing = Timing(shortestTimeout: .seconds(3))
-        timing.isProbing = false
+        timing.failover = .withoutProbing
         var rig = Rig(Rig.settings(timing: timing))
         var delays: [Int64?] = []
         func reply(after roundTrip: Int, times: Int = 1) {

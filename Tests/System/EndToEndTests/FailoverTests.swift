@@ -9,8 +9,24 @@ import Testing
 extension RealProcesses {
     @Suite("Failover when a leader is killed, frozen, stopped or cut off")
     struct FailoverTests {
+        // This is the election of the paper and of MIT's lab, with `"fastFailover": false`.
         @Test(
-            "after kill -9 of the leader, another peer leads within 5 s, ten times in a row",
+            "after kill -9 of the leader, a follower times out and leads within 5 s, five times in a row",
+            arguments: [3, 5])
+        func killAndTimeOut(peers: Int) throws {
+            let cluster = try startedCluster(peers, timing: .timeoutOnly)
+            var known = try cluster.waitForLeader()
+            for _ in 1...5 {
+                let next = try cluster.killLeaderAndAwaitNext(known)
+                #expect(next.leader != known.leader)
+                #expect(try cluster.causeOfElection(of: next.leader) == .timeout)
+                try cluster[known.leader].start()
+                known = try cluster.waitForLeader()
+            }
+        }
+
+        @Test(
+            "with the fast failover, another peer leads within 5 s of kill -9, ten times in a row",
             arguments: [3, 5])
         func kill(peers: Int) throws {
             let cluster = try startedCluster(peers)
@@ -42,11 +58,7 @@ extension RealProcesses {
                 try guardProcess.send(.kill)
                 let next = try cluster.killLeaderAndAwaitNext(known)
                 #expect(next.leader != known.leader)
-                let cause = try cluster.waitForCondition("the election's cause", upTo: .seconds(5))
-                {
-                    $0[next.leader]?.cause
-                }
-                #expect(cause == ElectionCause.timeout.rawValue)
+                #expect(try cluster.causeOfElection(of: next.leader) == .timeout)
                 try cluster[known.leader].start()
                 known = try cluster.waitForLeader()
             }
@@ -181,6 +193,14 @@ extension RealProcesses {
 }
 
 extension Cluster {
+    /// Returns why `leader` says that it was elected.
+    fileprivate func causeOfElection(of leader: NodeID) throws -> ElectionCause? {
+        let cause = try waitForCondition("the election's cause", upTo: .seconds(5)) {
+            $0[leader]?.cause
+        }
+        return ElectionCause(rawValue: cause)
+    }
+
     /// Kills the leader, and expects the other peers to agree on a new leader within 5 s.
     ///
     /// The time that this takes appears in the last lines of the test run.

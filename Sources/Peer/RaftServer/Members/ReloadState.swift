@@ -165,7 +165,7 @@ extension RaftServer {
     }
 
     private mutating func switchToFile(_ file: ClusterFile, _ step: inout ServerStep) {
-        if file.isProbing != settings.timing.isProbing { stepNode(.probing(file.isProbing), &step) }
+        if file.failover != settings.timing.failover { stepNode(.failover(file.failover), &step) }
         settings.file = file
         digest = settings.digest
         rebuildPeerDirectory(&step)

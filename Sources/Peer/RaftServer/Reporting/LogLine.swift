@@ -38,6 +38,12 @@ package struct LogLine: Hashable, Sendable {
             self.init(observation.level, observation.name, fields, message)
             return
         }
+        if case .electionStarted(let term, _) = observation, node.timing.failover == .timeoutOnly,
+            let timeout = node.expiredElectionTimeout
+        {
+            self = .electionStarted(in: term, after: timeout, from: node.timing.electionTimeout)
+            return
+        }
         let message: String? =
             switch observation {
             case .leadershipLost(let term, .lostQuorum) where isReconfiguration:
@@ -82,6 +88,18 @@ package struct LogLine: Hashable, Sendable {
 }
 
 extension LogLine {
+    /// Reports an election together with its random timeout, which shows why this peer went first.
+    private static func electionStarted(
+        in term: Term, after timeout: Duration, from range: ClosedRange<Duration>
+    ) -> LogLine {
+        LogLine(
+            .info, "electionStarted",
+            [.term(term), .reason(ElectionCause.timeout.rawValue), .duration("timeout", timeout)],
+            "starts an election in term \(term), because its election timeout of "
+                + "\(timeout.milliseconds) ms expired (drawn at random from "
+                + "\(range.lowerBound.milliseconds) to \(range.upperBound.milliseconds) ms)")
+    }
+
     static func startedListening(
         _ startup: StartupInfo, _ settings: ServerSettings, saved: DurableState
     ) -> LogLine {

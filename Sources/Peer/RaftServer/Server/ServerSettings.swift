@@ -152,13 +152,13 @@ package struct ServerSettings: Hashable, Sendable {
     var file: ClusterFile {
         get {
             ClusterFile(
-                peers: peers, isProbing: timing.isProbing, isPreempting: isPreempting,
+                peers: peers, failover: timing.failover, isPreempting: isPreempting,
                 mayBootstrap: mayBootstrap)
         }
         set {
             peers = newValue.peers
             isPreempting = newValue.isPreempting
-            timing.isProbing = newValue.isProbing
+            timing.failover = newValue.failover
             mayBootstrap = newValue.mayBootstrap
         }
     }

@@ -122,7 +122,8 @@ extension LeaderTimeline.Tenure {
         let term: Table.Cell = "\(leadership.term)"
         var rows: [(EventTime, [Table.Cell])] = []
         if outageBefore == nil, !isWithinOutage, !beganEarlier {
-            let isStart = cause == ElectionCause.firstStart.rawValue
+            // Without the fast failover, the first election has a timeout as its cause.
+            let isStart = cause == ElectionCause.firstStart.rawValue || leadership.term == Term(1)
             let why = isStart ? "the cluster started" : electionInWords
             rows.append((since, [isStart ? "-" : "unknown", name, term, .init(why)]))
         }

@@ -75,7 +75,7 @@ extension SimulatedCluster {
         peers[index].file = file
         guard peers[index].isUp else { return }
         let reloaded = ClusterFile(
-            peers: file.peers, isProbing: file.timing.isProbing,
+            peers: file.peers, failover: file.timing.failover,
             isPreempting: settings.preempts,
             mayBootstrap: file.mayBootstrap)
         handle(.configurationRead(ConfigurationChange(file: reloaded)), at: index)

@@ -230,7 +230,7 @@ extension SimulatedOperator {
             Timing(
                 heartbeatInterval: .milliseconds(heartbeat),
                 electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
-                isProbing: settings.timing.isProbing)
+                failover: settings.timing.failover)
         }.filter { $0 != settings.timing }
         return generator.pick(timings)
     }

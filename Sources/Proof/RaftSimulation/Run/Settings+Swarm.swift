@@ -141,7 +141,7 @@ extension Settings {
         var settings = typicalInstallation(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4C49_4E4B_0000_0000)
         if generator.oneIn(3) { settings.timing = Timing() }
-        settings.timing.isProbing = !generator.oneIn(8)
+        if generator.oneIn(8) { settings.timing.failover = .withoutProbing }
         if generator.oneIn(2) { settings.requireFault(.priority) }
         settings.proposalsPerSecond = generator.pick([0, 2, 20])
         if !settings.hasKeys, generator.oneIn(8) {
@@ -162,7 +162,7 @@ extension Settings {
             heartbeatInterval: timing.heartbeatInterval,
             electionTimeout: Timing.narrowestElectionTimeout(
                 from: timing.electionTimeout.lowerBound),
-            isProbing: timing.isProbing)
+            failover: timing.failover)
     }
 
     /// Returns the settings for a run with random membership changes.

@@ -19,6 +19,13 @@ extension RaftNode {
         role.follower?.timer.scheduleSlot(at: slot)
     }
 
+    /// Schedules an early pre-vote for a peer that has started and found no leader, unless the
+    /// cluster leaves that to the election timeout.
+    mutating func scheduleFirstElection(_ step: inout Step) {
+        guard timing.failover != .timeoutOnly else { return }
+        scheduleEarlyElection(after: nil, &step)
+    }
+
     /// Returns whether this peer should start its own pre-vote instead of answering `request`.
     ///
     /// It should if it would run the service better than the candidate. This happens only once,

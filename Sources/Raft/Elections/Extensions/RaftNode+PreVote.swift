@@ -16,10 +16,12 @@ extension RaftNode {
         }
         role.follower?.timer.restartForPreVote(as: step.makeElectionTimer(timing))
         guard isWillingToLead(at: step.now) else { return }
-        let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
+        let skipsFirstTimeout = durable.term == .zero && timing.failover != .timeoutOnly
+        let timeoutCause: ElectionCause = skipsFirstTimeout ? .firstStart : .timeout
         var campaign = Campaign(
             at: step.now, cause: follower.failureDetector.suspicion ?? timeoutCause,
             suspectedLeader: follower.suspectedLeader, of: id)
+        campaign.expiredTimeout = follower.timer.expiredTimeout(at: step.now)
         campaign.backOffIfUnanswered(follower.preVote, timeout: timing.electionTimeout.upperBound)
         role.follower?.preVote = campaign
         step.observe(.preVoteStarted(durable.term.next, campaign.cause))

@@ -10,15 +10,21 @@ extension RaftNode {
         from follower: Follower, cause: ElectionCause, transfer: TimeoutNow?, at now: Instant
     ) -> Candidate {
         let promised = leasePromise.remainingTime(at: now, timing)
+        var campaign = Campaign(
+            at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspectedLeader, of: id)
+        if cause == .timeout { campaign.expiredTimeout = follower.preVote?.expiredTimeout }
         return Candidate(
-            campaign: Campaign(
-                at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspectedLeader,
-                of: id),
+            campaign: campaign,
             electionDeadline: now + Timing.longestTimeout,
             transfer: transfer,
             leaseFreeFrom: now + timing.leaseWait(after: promised),
             roundTrip: max(follower.roundTrip ?? .zero, follower.preVote?.slowestReply ?? .zero))
     }
+
+    /// The random election timeout that has made this peer a candidate.
+    ///
+    /// It is `nil` if the peer is no candidate, or if something else has started its election.
+    package var expiredElectionTimeout: Duration? { role.candidate?.campaign.expiredTimeout }
 
     /// Copies the suspected leader and the round-trip time from this peer's current role into
     /// `follower`, its next role.

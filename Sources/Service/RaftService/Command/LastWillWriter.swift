@@ -74,7 +74,7 @@ struct LastWillWriter: Hashable, Sendable {
 
     /// Sends the guard process a new last will if the previous one is out of date.
     ///
-    /// The last will is empty if this peer does not lead.
+    /// The last will is empty if this peer does not lead, or if the fast failover is off.
     mutating func updateLastWill<Machine>(
         for peer: inout RaftServer<Machine>, _ step: inout ServiceStep
     ) {
@@ -101,8 +101,8 @@ struct LastWillWriter: Hashable, Sendable {
     private mutating func currentLastWillInputs<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> LastWillInputs {
-        guard node.isLeader, case let successors = node.successorsIfLeaderDies(at: now),
-            !successors.isEmpty,
+        guard node.isLeader, node.timing.failover != .timeoutOnly,
+            case let successors = node.successorsIfLeaderDies(at: now), !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
         else { return LastWillInputs() }
         // If the followers probe the leader, they notice its death by themselves as soon as the

@@ -169,7 +169,7 @@ extension RealProcesses {
                     #"{"cluster": "demo", "peers": [], "colour": "red"}"#,
                     "colour: unknown key; begin the key of a note with an underscore. "
                         + "The known keys are cluster, heartbeatMilliseconds, "
-                        + "electionTimeoutMilliseconds, probing, "
+                        + "electionTimeoutMilliseconds, fastFailover, probing, "
                         + "preempt, bootstrap, keyFile, unsigned, logLevel, peers"
                 ),
                 (
