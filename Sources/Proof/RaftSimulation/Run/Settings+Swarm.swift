@@ -57,6 +57,7 @@ extension Settings {
         if logGenerator.oneIn(3) { settings.appliedBytesPerIteration = 15 }
         if logGenerator.oneIn(8) { settings.useElectionTimeout(Timing.recommendedTimeout) }
         if logGenerator.oneIn(4) { settings.useNarrowestElectionTimeout() }
+        if !settings.timing.isProbing { settings.turnOffFastFailover(oneIn: 2) }
         return settings
     }
 
@@ -95,6 +96,7 @@ extension Settings {
         settings.storeClients = 0
         settings.proposalsPerSecond = generator.number(below: 3)
         if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
+        if !settings.timing.isProbing { settings.turnOffFastFailover(oneIn: 2) }
         let resource: GuardPlan.ServiceKind = generator.oneIn(8) ? .nothing : .units
         settings.randomizeSupervision(of: hasResources ? resource : .command, &generator)
         return settings
@@ -142,6 +144,7 @@ extension Settings {
         var generator = SeededGenerator(seed: seed ^ 0x4C49_4E4B_0000_0000)
         if generator.oneIn(3) { settings.timing = Timing() }
         if generator.oneIn(8) { settings.timing.failover = .withoutProbing }
+        if !settings.timing.isProbing { settings.turnOffFastFailover(oneIn: 2) }
         if generator.oneIn(2) { settings.requireFault(.priority) }
         settings.proposalsPerSecond = generator.pick([0, 2, 20])
         if !settings.hasKeys, generator.oneIn(8) {
@@ -149,6 +152,12 @@ extension Settings {
             settings.leastLogBytes = .max
         }
         return settings
+    }
+
+    /// Sets `"fastFailover": false` for one seed in `count`.
+    private mutating func turnOffFastFailover(oneIn count: Int) {
+        var generator = SeededGenerator(seed: seed ^ 0x4C41_4200_0000_0000)
+        if generator.oneIn(count) { timing.failover = .timeoutOnly }
     }
 
     /// Applies the timing that `raftctl init` would derive from this minimum election timeout.
@@ -188,6 +197,7 @@ extension Settings {
         // Without clients the logs stay empty and no vote is refused for an outdated log, so safety
         // depends more on the membership record.
         if generator.oneIn(6) { settings.storeClients = 0 }
+        settings.turnOffFastFailover(oneIn: 8)
         return settings
     }
 
