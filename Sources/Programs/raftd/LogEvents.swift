@@ -172,7 +172,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         otherHistory (error)
           Another peer has a different cluster id, so the two exchange no entries. Fields: other.
         otherLayout (warning)
-          Another peer's cluster.json differs in a way that is safe. Fields: other.
+          Another peer's cluster.json has differed for 3 s, in a way that is safe. Fields: other.
         otherMembers (warning)
           The peer does not vote yet, because cluster.json lists other peers than it last knew.
           Fields: known, peers.
@@ -209,7 +209,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         recoveryHeld (warning)
           The peer begins no recovery, because a member still runs. Fields: other, address.
         removed (warning)
-          The peer is no longer a member, and neither votes nor leads. Fields: members.
+          The peer has not been a member for 3 s, and neither votes nor leads. Fields: members.
         repaired (warning)
           The peer has repaired its data directory at its start.
         repairWaits (warning)

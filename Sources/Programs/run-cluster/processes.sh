@@ -93,8 +93,7 @@ stop_peers() {
     done
 }
 
-# Sends SIGHUP to the running peers, which then read their configuration again. All get it at once,
-# because a peer warns about each other one that still has the previous file.
+# Sends SIGHUP to the running peers, which then read their configuration again.
 reload_peers() {
     local id pid pids=()
     for id in $(running_ids); do

@@ -84,15 +84,20 @@ struct ConfigurationTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("a peer whose cluster file differs only in an address is accepted, with one warning")
-    func layout() {
+    @Test(
+        "a peer whose file differs only in an address is accepted, with one warning if that lasts",
+        arguments: [(100, 1, 0), (100, 30, 0), (100, 31, 1), (100, 100, 1), (60_000, 3, 0)])
+    func layout(milliseconds: Int, heartbeats: Int, warnings: Int) {
         let moved = ClusterFile.Peer(
             id: NodeID(3), address: "10.0.0.9:7001", endpoint: Rig.endpoint(9))
         let digest = Rig.settings(peers: [Rig.peer(1), Rig.peer(2), moved]).digest
         var rig = Rig()
-        for _ in 1...3 { rig.heartbeat(from: 2, configuration: digest) }
+        for _ in 1...heartbeats {
+            rig.now = rig.now + .milliseconds(milliseconds)
+            rig.heartbeat(from: 2, configuration: digest)
+        }
         #expect(rig.server.node.leader == NodeID(2))
-        #expect(rig.messages(of: "otherLayout").count == 1)
+        #expect(rig.messages(of: "otherLayout").count == warnings)
         #expect(rig.dropped(.otherConfiguration) == "0")
     }
 

@@ -135,8 +135,11 @@ extension RaftServer {
                 step.log(.recoveredFromLostMajority(record, after: old))
             }
         }
-        if record.members != old?.members {
-            step.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
+        if record.members != old?.members { step.log(.newMembershipRecord(record)) }
+        if old?.hasVoter(node.id, disk: node.disk) == true,
+            !record.hasVoter(node.id, disk: node.disk)
+        {
+            pendingWarnings.recordRemoval(at: step.now)
         }
         applyPostponedClusterFile(&step)
         if record.members != old?.members { rebuildPeerDirectory(&step) }

@@ -14,21 +14,8 @@ extension LogLine {
             }
     }
 
-    /// Returns the log line about a new membership record, from the point of view of the peer with
-    /// the given id and disk.
-    static func newMembershipRecord(
-        _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
-    ) -> LogLine {
-        if old?.hasVoter(id, disk: disk) == true, !record.hasVoter(id, disk: disk) {
-            return .thisPeerRemoved(from: record)
-        }
-        return record.phase == .joint ? .membersChanging(record) : .currentMembers(record)
-    }
-
-    /// Returns the log line saying that this peer was removed from the cluster, or `nil` if it was
-    /// not.
-    static func removalNotice(for node: RaftNode) -> LogLine? {
-        node.isRemoved ? node.record.map(thisPeerRemoved(from:)) : nil
+    static func newMembershipRecord(_ record: MembershipRecord) -> LogLine {
+        record.phase == .joint ? .membersChanging(record) : .currentMembers(record)
     }
 
     private static func currentMembers(_ record: MembershipRecord) -> LogLine {

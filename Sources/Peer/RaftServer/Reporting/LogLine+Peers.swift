@@ -97,8 +97,8 @@ extension LogLine {
     static func minorConfigurationMismatch(_ peer: NodeID) -> LogLine {
         LogLine(
             .warning, "otherLayout", [.otherPeer(peer)],
-            "peer \(peer) has another cluster.json: peers, addresses, priorities, probing or preempt "
-                + "differ; safe, but all should have the same")
+            "peer \(peer) has another cluster.json: peers, addresses, priorities, fastFailover, "
+                + "probing or preempt differ; safe, but all should have the same")
     }
 
     static func peerSilent(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {

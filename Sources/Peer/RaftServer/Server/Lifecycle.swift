@@ -69,9 +69,12 @@ extension RaftServer {
         step.log(.startedListening(startup, settings, saved: node.durable))
         step.log(settings.logDamage.map { .logDamaged($0) })
         step.log(startup.warnings.map { .misconfigured($0) })
-        step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
+        // A peer that joins again still has the members of an old record.
+        if settings.membership.evenNumberAdvice != nil {
+            step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
+        }
         step.log(authentication.startupLogLines)
-        step.log(.removalNotice(for: node))
+        if node.isRemoved { pendingWarnings.recordRemoval(at: step.now) }
         if node.abstains(because: .outdatedClusterFile),
             let mismatch = settings.memory.membershipMismatch(with: node.membership)
         {

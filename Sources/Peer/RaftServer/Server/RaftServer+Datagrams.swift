@@ -226,7 +226,8 @@ extension RaftServer {
     private mutating func checkPeerConfiguration(
         _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) {
-        guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
+        let hadDifferences = !mismatches.isEmpty || pendingWarnings.hasOtherLayouts
+        guard let other, !other.isSameFile(as: digest) || hadDifferences else { return }
         if let difference = digest.describeDifference(from: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
             if hasSameTiming, other.membershipHeader != nil {
@@ -243,8 +244,8 @@ extension RaftServer {
             step.log(.configurationMatchesAgain(peer))
         }
         if other.layout == digest.layout {
-            mismatches.layouts.remove(peer)
-        } else if mismatches.layouts.insert(peer).inserted {
+            pendingWarnings.recordSameLayout(of: peer)
+        } else if pendingWarnings.recordOtherLayout(of: peer, at: step.now, node.timing) {
             step.log(.minorConfigurationMismatch(peer))
         }
     }
@@ -285,15 +286,12 @@ extension RaftServer {
 struct ConfigurationMismatches: Hashable, Sendable {
     /// The peers that are ignored because their timing or their peer ids differ from this peer's.
     var configurations: Set<NodeID> = []
-    /// The peers whose cluster file differs only in ways that do not affect safety, such as
-    /// addresses or priorities.
-    var layouts: Set<NodeID> = []
     /// The peers that use a different cluster name.
     var clusters: Set<NodeID> = []
     /// The peers that run a release too old to support membership records.
     var versions: Set<NodeID> = []
 
-    var isEmpty: Bool { configurations.isEmpty && layouts.isEmpty && clusters.isEmpty }
+    var isEmpty: Bool { configurations.isEmpty && clusters.isEmpty }
 }
 
 /// A token bucket that limits how many datagrams from unknown senders are examined, so that a flood

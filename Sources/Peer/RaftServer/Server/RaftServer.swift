@@ -42,6 +42,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var authentication: PeerAuthentication
     var unknownSenderLimiter: DatagramRateLimiter
     var mismatches = ConfigurationMismatches()
+    var pendingWarnings = PendingWarnings()
     var pendingRequests = PendingClientRequests()
     var leaderHistory = LeaderChangeHistory()
     var outages: OutageHistory
@@ -278,6 +279,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         proposeCommands(&step)
         planHandOver(&step)
         step.log(dropSummary.takeSummaryIfDue(at: step.now))
+        step.log(pendingWarnings.takeRemovalNotice(for: node, at: step.now))
         step.log(authentication.takeUnsignedTrafficReminder(at: step.now))
         peers.startLookups(hasLeader: node.leader != nil, &step)
         reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &step)

@@ -42,6 +42,19 @@ extension StoryTests {
         #expect(world.machines.allSatisfy { $0.directory.log.last == .zero })
     }
 
+    @Test("peers that were removed and are added again get no warning, nor do the others")
+    func growBack() throws {
+        try begin(five)
+        let leavers = world.machines.filter { $0.id > 3 }
+        change(to: three)
+        try settle(on: three)
+        for leaver in leavers { world.crash(leaver) }
+        change(to: five)
+        try settle(on: five)
+        world.run(for: .seconds(10))
+        #expect(!world.machines.contains { $0.logged("removed") || $0.logged("otherLayout") })
+    }
+
     @Test(
         "a leader that is removed from the cluster hands over, and can rejoin later with its old disk"
     )
