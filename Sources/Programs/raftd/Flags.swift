@@ -54,22 +54,38 @@ extension Flag {
         isHidden: true)
 }
 
+/// The commands with which a newcomer tries a cluster, which both `-h` and `--help` show.
+private let firstCluster = """
+    To try a cluster of three peers, run this in a new shell and an empty directory:
+
+      echo '{"cluster": "demo", "fastFailover": false, "peers": [
+        {"id": 1, "address": "127.0.0.1:7001"},
+        {"id": 2, "address": "127.0.0.1:7002"},
+        {"id": 3, "address": "127.0.0.1:7003"}]}' > cluster.json
+      raftd --config cluster.json --id 1 &
+      raftd --config cluster.json --id 2 &
+      raftd --config cluster.json --id 3 &
+      raftctl wait --timeout 10s    # prints the leader's id and address
+      raftctl state
+      kill %1 %2 %3
+
+    "fastFailover": false lets random timeouts decide each election, as in the Raft
+    paper. Leave it out for a real service, which then moves in milliseconds.
+    """
+
 let syntax = ProgramSyntax(
     "raftd", "run one peer of a Raft cluster",
-    introduction: """
-        To try a cluster of three peers, run this in a new shell and an empty directory:
+    shortHelp: """
+        usage: raftd [--config FILE] [--id N] [OPTION...] [-- COMMAND ARG...]
 
-          echo '{"cluster": "demo", "peers": [
-            {"id": 1, "address": "127.0.0.1:7001"},
-            {"id": 2, "address": "127.0.0.1:7002"},
-            {"id": 3, "address": "127.0.0.1:7003"}]}' > cluster.json
-          raftd --config cluster.json --id 1 &
-          raftd --config cluster.json --id 2 &
-          raftd --config cluster.json --id 3 &
-          raftctl wait --timeout 10s    # prints the leader's id and address
-          raftctl state
-          kill %1 %2 %3
+        Runs one peer of a Raft cluster. The peers elect a leader, and only the leader
+        runs COMMAND. To set up machines under systemd, use raftctl init.
+
+        \(firstCluster)
+
+        For all options, run raftd --help.
         """,
+    introduction: firstCluster,
     explanation: """
         Runs one peer of a cluster in the foreground. The peers in the cluster file elect a leader,
         and elect a new one if it dies, hangs or is cut off. The leader can run a service: a

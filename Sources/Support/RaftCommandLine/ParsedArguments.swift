@@ -22,6 +22,9 @@ package struct ParsedArguments: Hashable, Sendable {
     /// It is `nil` if no operand appears before `--`.
     private(set) var firstOperandIndex: Int?
 
+    /// Whether `--help` was spelled `-h`.
+    private(set) var wantsShortHelp = false
+
     /// The values that were given for each flag, in command-line order and keyed by the flag's
     /// name.
     ///
@@ -68,6 +71,7 @@ package struct ParsedArguments: Hashable, Sendable {
     ) throws(UsageError) {
         let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = parts[0] == "-h" ? Flag.help.name : String(parts[0])
+        if name == Flag.help.name { wantsShortHelp = parts[0] == "-h" }
         let own = syntax.flags(of: syntax.command(named: command))
         guard let flag = (own + syntax.allFlags).first(where: { $0.name == name }) else {
             let mayBeNegativeNumber = Double(argument) != nil && syntax.trailingArguments == nil

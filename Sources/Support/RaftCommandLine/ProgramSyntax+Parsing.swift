@@ -31,6 +31,7 @@ extension ProgramSyntax {
             return completions(shell)
         }
         if parsed.command == "help" { return try helpText(forCommandNamed: parsed.operands.first) }
+        if parsed.wantsShortHelp, parsed.command == nil, let shortHelp { return shortHelp + "\n" }
         return parsed.has(.help) ? try helpText(forCommandNamed: parsed.command) : nil
     }
 

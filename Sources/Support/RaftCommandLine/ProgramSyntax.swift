@@ -47,6 +47,11 @@ package struct ProgramSyntax: Sendable {
     /// The program's purpose in a few words, for the title of the manual page.
     let summary: String
 
+    /// The text that `-h` prints, exactly as it is written, or `nil` if `-h` is the same as `--help`.
+    ///
+    /// It is for a program whose whole help does not fit one screen.
+    let shortHelp: String?
+
     /// A text that `--help` prints first, exactly as it is written, or `nil` if there is none.
     let introduction: String?
 
@@ -93,8 +98,8 @@ package struct ProgramSyntax: Sendable {
     let manualSection: Int
 
     package init(
-        _ name: String, _ summary: String, introduction: String? = nil, explanation: String,
-        flags: [Flag], withoutCommand flagsWithoutCommand: [Flag] = [],
+        _ name: String, _ summary: String, shortHelp: String? = nil, introduction: String? = nil,
+        explanation: String, flags: [Flag], withoutCommand flagsWithoutCommand: [Flag] = [],
         commands: [CommandSyntax] = [],
         suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
         trailingArguments: HelpSection? = nil, helpGroups: [HelpGroup] = [],
@@ -103,6 +108,7 @@ package struct ProgramSyntax: Sendable {
     ) {
         self.name = name
         self.summary = summary
+        self.shortHelp = shortHelp
         self.introduction = introduction
         self.explanation = explanation
         self.flags = flags
@@ -121,7 +127,7 @@ package struct ProgramSyntax: Sendable {
     /// The version that all programs of this project report.
     ///
     /// It is the version of the next release, and matches the first line of `.packaging/changelog`.
-    package static let version = "0.9.3"
+    package static let version = "0.9.4"
 
     func command(named name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 

@@ -124,6 +124,30 @@ package enum Raftctl {
     /// shell completions.
     static let syntax = ProgramSyntax(
         "raftctl", "set up, inspect and control a Raft cluster",
+        shortHelp: """
+            usage: raftctl [--config FILE] [--timeout TIME] [--json] COMMAND
+
+            Sets up, inspects and controls a Raft cluster. The most common commands are:
+
+              state      show how each peer sees the cluster
+              wait       wait until a majority agrees on a leader
+              watch      print every change of leader as it happens
+              history    show the recent outages and changes of leader
+              check      check the health of the cluster and its service
+
+              transfer   transfer the leadership to another peer
+              drain      move the service off a machine, and keep it off until undrain
+
+              put        write a key into the cluster's store
+              get        print the value of a key in the cluster's store
+
+              init       create a cluster on this machine, and start its service
+              invite     print an invitation for another machine
+              join       set up this machine from an invitation, or update it
+
+            For the details of a command, run raftctl help COMMAND.
+            For all commands and options, run raftctl --help.
+            """,
         explanation:
             "Sets up, inspects and controls a Raft cluster. Options may come before or after the "
             + "command. For the details of a command, run raftctl help COMMAND.",
