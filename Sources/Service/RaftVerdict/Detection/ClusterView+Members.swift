@@ -15,7 +15,9 @@ extension ClusterView {
         }
         let exhausted = makeFindings(.termsExhausted) { $0.term == .last }
         if let found = exhausted.first ?? electionBlocker { return [found] }
-        if reports.count >= quorum, !reports.contains(where: \.isWillingToLead) {
+        // A peer that has yet to join cannot lead, however willing it is.
+        let canAnyLead = reports.contains { $0.isWillingToLead && members.contains($0.id) }
+        if reports.count >= quorum, !canAnyLead {
             return [Finding(.noEligiblePeer, reports.map(\.id))]
         }
         return switch agreement {

@@ -83,15 +83,17 @@ extension ClusterView {
                 remedy: "check their networks\(orUndrain)")
         }
         let witnesses = reports.count { $0.priority == 0 }
-        let start = scriptAdvice(toBringBack: absentMembers) ?? "start one of the others"
+        // run-cluster.sh cannot start a member that its file no longer lists.
+        let absent = script == nil ? absentMembers : absentMembers.filter(listedIDs.contains)
+        let start = scriptAdvice(toBringBack: absent) ?? "start one of the others"
         guard witnesses < reports.count else {
             return Sentence("only peers of priority 0 are left", remedy: start)
         }
         let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
         return Sentence(
             cause,
-            remedy: absentMembers.isEmpty
-                ? "run \(undrainCommands(for: drained))" : "\(start)\(orUndrain)")
+            remedy: absent.isEmpty ? "run \(undrainCommands(for: drained))" : "\(start)\(orUndrain)"
+        )
     }
 
     /// The message for peers that should be able to elect a leader by themselves.
