@@ -65,13 +65,12 @@ ${bold}Next:$reset
   $script resize $((size == 5 ? 3 : 5))
   $script logs
   $script play    # break a cluster in your browser
-  $script stop
+  $script stop    # keeps the peers' data; reset deletes it
 EOF
 }
 
 # Starts `$1` peers, or those of cluster.json if `$1` is empty, and waits for a leader. The peers
-# are stopped when the script exits, unless the caller clears the EXIT trap. Further arguments are
-# passed to `apply_cluster_file`.
+# are stopped when the script exits, unless the caller clears the EXIT trap.
 start_cluster() {
     fail_if_running
     require_own_files "$run_dir"
@@ -85,25 +84,36 @@ start_cluster() {
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
-    apply_cluster_file "$@"
+    apply_cluster_file "$1"
     rm -f "$run_dir"/*.log "$run_dir"/*.pid "$run_dir"/*.frozen
-    ask_raftctl data --config .run/running.json
-    data=$checkout/$answer
-    # Otherwise, the time since the last run would appear as an outage.
-    rm -f "$data"/*/history
+    prepare_data
     record_members
     save_settings
     start_peers "${ids[@]}"
-    if ! await_leader --timeout 15s; then
+    if ! (ask_raftctl first-leader --timeout 15s); then
         # The remedy may need running peers, as when all were drained before the last stop.
         trap - EXIT
-        fail 1 "no leader after 15 s; the peers still run, and $script status says what to do"
+        exit 1
     fi
     # If the previous cluster was resized, its data still lists the members after that resize, so
     # wait for the membership to change back.
     run_raftctl members --wait --timeout 5s >/dev/null 2>&1 || true
     await_agreement
     await_service
+}
+
+# Sets `data` to the directory for the peers' data. A cluster continues with that of its last run,
+# but the demo starts from nothing, because an old drain or pause could keep it from working.
+prepare_data() {
+    if [[ $command == demo ]]; then
+        data=$run_dir/data/demo
+        rm -rf "$data"
+        return
+    fi
+    ask_raftctl data --config .run/running.json
+    data=$checkout/$answer
+    # Otherwise, the time since the last run would appear as an outage.
+    rm -f "$data"/*/history
 }
 
 # Starts the peers with the given ids, and waits until they listen. Exits if one fails to start.
@@ -274,6 +284,19 @@ stop() {
     1) print_line "Stopped 1 peer." ;;
     *) print_line "Stopped ${#stopped[@]} peers." ;;
     esac
+}
+
+# Stops the peers, and deletes the data of every cluster that this script has started.
+reset_cluster() {
+    require_own_peers
+    require_own_files "$run_dir"
+    stop
+    if [[ ! -e $run_dir/data ]]; then
+        print_line "There is no data to delete."
+        return
+    fi
+    rm -rf "$run_dir/data"
+    print_line "Deleted the peers' data; $script starts a new cluster."
 }
 
 # Stops all peers, and sets `stopped` to their ids.

@@ -14,7 +14,9 @@ usage: $script [start] [N] [-- COMMAND...]
        $script resize N        change the number of peers (3 to 5)
        $script pid ID          print the process id of a peer
        $script logs [-f] [ID]  print the logs; -f follows them
-       $script stop            stop all peers
+       $script stop            stop all peers, and keep their data
+       $script reset           stop all peers, and delete their data: terms,
+           drains, pauses and the store
        $script demo [--page] [N] [-- COMMAND...]
            kill three leaders and freeze a fourth, and show how each one is
            replaced; --page shows it in a browser as well
@@ -125,10 +127,14 @@ main() {
         [[ ${operands[*]} =~ ^[3-5]?$ ]] || usage_error "play takes a number from 3 to 5"
         play "$operand"
         ;;
-    status | state | stop)
+    status | state | stop | reset)
         expect_no_operand
         allow_options
-        if [[ $command == stop ]]; then stop; else status; fi
+        case $command in
+        stop) stop ;;
+        reset) reset_cluster ;;
+        *) status ;;
+        esac
         ;;
     kill | freeze | thaw | restart)
         allow_options

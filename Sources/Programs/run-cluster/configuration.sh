@@ -44,9 +44,9 @@ load_peers() {
 load_running_peers() { load_peers peers --config .run/running.json; }
 
 # Saves cluster.json with `$1` peers, or with its own if `$1` is empty. The peers read the result at
-# their next start or SIGHUP. Further arguments are passed to raftctl.
+# their next start or SIGHUP.
 apply_cluster_file() {
-    ask_raftctl apply --config cluster.json ${1:+--size "$1"} "${@:2}"
+    ask_raftctl apply --config cluster.json ${1:+--size "$1"}
     ln -sfn "${answer% *}" "$run_dir/running.json"
     ln -sfn "${answer#* }" "$run_dir/cluster.json"
     applied_checksum=$file_checksum

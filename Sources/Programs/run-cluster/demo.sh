@@ -54,9 +54,8 @@ await_viewer() {
 
 demo() {
     local round=0 signal
-    start_cluster "$1" --demo
+    start_cluster "$1"
     print_line "Peer $leader leads term $term of a cluster of $size."
-    print_line "${dim}Here, followers do not check on a late leader, so only a timeout reveals a hang.$reset"
     if is_one_of --page "${options[@]}"; then
         serve_page
         await_viewer "kill the leader"
@@ -67,6 +66,8 @@ demo() {
         fail_over "$round" "$signal"
     done
     print_line "${bold}Killed three leaders and froze one; the others elected a new one each time.$reset"
+    ask_raftctl other-failover --config .run/running.json
+    print_line "$answer"
     if [[ -n $page_pid ]]; then await_viewer "stop"; fi
 }
 

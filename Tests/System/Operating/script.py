@@ -225,6 +225,9 @@ def advice_runs_as_pasted_from_any_directory(checkout):
     checkout.script("kill", 2, 3)
     follow([raftctl, "recover"], r"run (.*)", ".")
     checkout.await_healthy(4)
+    checkout.script("kill", 1, 2, 3)
+    follow([raftctl, "recover", "--gone", "2,3"], r"run (\S+ restart 1 2 3)", ".")
+    checkout.await_healthy(4)
 
 
 def the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop(checkout):
@@ -236,12 +239,73 @@ def the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop(checkout):
     checkout.script(3, "--", "sleep", "1d")
     checkout.raftctl("pause", "--timeout", "10s")
     follow("resume")
-    for peer in (1, 2, 3):
-        checkout.raftctl("drain", peer, status=None)
+    drain_all(checkout, 3)
     checkout.script("stop")
-    check("status says what to do" in checkout.script(status=1), "the start fails, and keeps the peers")
+    check("are drained: run " in checkout.script(status=1), "the start says why it fails, and keeps the peers")
     follow("undrain")
     checkout.raftctl("wait", "--timeout", "10s")
+
+
+def drain_all(checkout, size):
+    for peer in range(1, size + 1):
+        checkout.raftctl("drain", peer, status=None)
+
+
+def a_start_with_another_size_names_the_drains_that_keep_it_from_a_leader(checkout):
+    for first, last in ((3, 5), (5, 3)):
+        checkout.script(first)
+        checkout.script("resize", last)
+        drain_all(checkout, last)
+        checkout.script("stop")
+        refusal = checkout.script(first, status=1)
+        checkout.run("bash", "-c", re.search(r"are drained: run (.*)", refusal)[1])
+        checkout.await_healthy(first)
+        checkout.script("reset")
+
+
+def reset_deletes_the_data_of_every_size_and_nothing_else(checkout):
+    check(checkout.script("reset").endswith("There is no data to delete.\n"), "there is nothing to do")
+    kept = [checkout.directory / name for name in (".run/key", "lessons/index.html", "data/1/state")]
+    for file in kept:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(checkout.raftctl("keygen"))
+        file.chmod(0o600)
+    checkout.write(keyFile=".run/key")
+    for size in (3, 5):
+        checkout.script("stop")
+        checkout.script(size)
+        checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    (checkout.directory / ".run/data/link").symlink_to(checkout.directory / "data")
+    checkout.script("freeze", 1)
+    check(checkout.script("reset").startswith("Stopped 5 peers.\n"), "the peers are stopped")
+    check(all(file.exists() for file in kept), "the key, the lessons and other data are kept")
+    for size in (3, 5):
+        checkout.script(size)
+        check(checkout.raftctl("keys", "--timeout", "10s") == "", f"the store of {size} peers is empty")
+        checkout.script("stop")
+
+
+def the_demo_neither_uses_nor_changes_the_data_of_start(checkout):
+    checkout.script()
+    checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
+    for peer in (2, 3):
+        checkout.raftctl("drain", peer, "--timeout", "10s")
+    checkout.script("stop")
+    check('set "fastFailover": false' in checkout.script("demo"), "the demo ends with the other kind of failover")
+    checkout.script()
+    check(checkout.raftctl("get", "colour", "--timeout", "10s") == "blue", "the key is still there")
+
+
+def resizes_keep_the_setting_and_raise_no_false_alarm(checkout):
+    checkout.write(fastFailover=False)
+    checkout.script()
+    for size in (5, 4, 3, 5):
+        checkout.script("resize", size)
+    # The warnings are held back for 3 s.
+    time.sleep(4)
+    logs = checkout.script("logs")
+    check(not re.search("you can stop it|another cluster.json|use an odd number", logs), logs)
+    check('"fastFailover": false' in checkout.raftctl("check", status=None), "the derived file has the setting")
 
 
 def advised_commands(text):
@@ -575,7 +639,7 @@ def another_user_changes_nothing_and_is_told_why(checkout):
     checkout.run(*script, "stop")
     checkout.script()
     files, first = sorted(os.listdir(checkout.directory / ".run")), checkout.pid(1)
-    for command in ("stop", "kill 1", "freeze 1", "thaw 1", "restart 1", "resize 4"):
+    for command in ("stop", "reset", "kill 1", "freeze 1", "thaw 1", "restart 1", "resize 4"):
         refusal = checkout.run(*script, *command.split(), status=77)
         check("belongs to root" in refusal and refusal.count("\n") == 1, refusal)
     check(sorted(os.listdir(checkout.directory / ".run")) == files and checkout.pid(1) == first, "all is as before")
@@ -691,6 +755,16 @@ def the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed(checkout):
     check(not report, report)
 
 
+def the_short_help_fits_one_screen_and_agrees_with_the_whole_help(checkout):
+    for program in (checkout.programs / "raftd", checkout.programs / "raftctl"):
+        short, whole = checkout.run(program, "-h"), checkout.run(program, "--help")
+        lines = short.splitlines()
+        check(len(lines) <= 24 and max(map(len, lines)) <= 80 and f"{program.name} --help" in short, short)
+        for part in re.findall(r"(?m)^  .*|--[a-z-]+", short):
+            check(" ".join(part.split()) in " ".join(whole.split()), f"--help lacks {part}")
+    check(checkout.raftctl("wait", "-h") == checkout.raftctl("help", "wait"), "the help of a command is whole")
+
+
 def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
     for line, cause in (("demo 6 --page", "N is from 3 to 5"), ("--page demo 6", "N is from 3 to 5"),
                         ("5 --page", "start has no option --page"), ("freeze", "takes the ids of peers"),
@@ -737,7 +811,12 @@ def main():
                  state_advises_a_command_of_the_script,
                  advice_runs_as_pasted_from_any_directory,
                  the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop,
+                 a_start_with_another_size_names_the_drains_that_keep_it_from_a_leader,
+                 reset_deletes_the_data_of_every_size_and_nothing_else,
+                 the_demo_neither_uses_nor_changes_the_data_of_start,
+                 resizes_keep_the_setting_and_raise_no_false_alarm,
                  the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
+                 the_short_help_fits_one_screen_and_agrees_with_the_whole_help,
                  kill_and_freeze_take_several_peers_and_resolve_their_names_first,
                  resize_names_the_restart_that_it_needs_and_changes_nothing,
                  a_leader_that_is_killed_after_a_resize_causes_no_warning,

@@ -38,7 +38,7 @@ def copy(directory, raftd, raftctl):
     for program in (raftd, raftctl):
         shutil.copy(program, programs)
     with open(os.path.join(directory, "cluster.json"), "w", encoding="ascii") as file:
-        json.dump({"cluster": "demo-test", "peers": [
+        json.dump({"cluster": "demo-test", "probing": False, "peers": [
             {"id": id, "address": f"127.0.0.1:{port}"}
             for id, port in zip(IDS, free_ports(3, socket.SOCK_DGRAM))]}, file)
 

@@ -52,11 +52,7 @@ extension Command {
             .extendingDefaultTimeout(forElectionTimeouts: 4, of: client.configuration.timing)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
-            let advice =
-                client.configuration.script.map { "\($0) status says what to do" }
-                ?? "list only the remaining machines with raftctl update, or edit their files and reload"
-            throw CommandError(
-                "peer \(id) is still in \(context.configurationPath.printable); \(advice)")
+            throw try context.errorForListedPeer(id, client)
         }
         // Keep trying for a while, because the peers need an election timeout to notice that their
         // majority is gone.
@@ -122,6 +118,25 @@ extension CommandContext {
             // client's list of peers.
             return try withFreshDeadline.peerID(named: String(word), makeClient())
         }
+    }
+
+    /// Returns the error for a peer that `--gone` names although the cluster file still lists it.
+    fileprivate func errorForListedPeer(_ id: NodeID, _ client: ClusterClient) throws
+        -> CommandError
+    {
+        guard let script = client.configuration.script else {
+            return CommandError(
+                "peer \(id) is still in \(configurationPath.printable); list only the remaining "
+                    + "machines with raftctl update, or edit their files and reload")
+        }
+        // The peers of run-cluster.sh are on this machine, so they can always start again.
+        let view = try client.fetchClusterView(until: .now + .milliseconds(400))
+        let silent = view.listedIDs.filter { view.report(of: $0) == nil }
+        guard !silent.isEmpty else { return CommandError("all peers answer, so leave out --gone") }
+        let ids = silent.map(\.description).joined(separator: " ")
+        return CommandError(
+            "nothing was changed: the peers of run-cluster.sh need no recovery. To bring back those "
+                + "that do not answer, run \(script) restart \(ids)")
     }
 
     /// Throws if the recovery cannot end with a leader, because the remaining peers are drained.

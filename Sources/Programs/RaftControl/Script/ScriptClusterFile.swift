@@ -39,8 +39,6 @@ struct ScriptClusterFile {
         return try setting("peers", to: .list(peers)).resized(to: count)
     }
 
-    func withoutProbing() throws -> Self { try setting("probing", to: .bool(false)) }
-
     /// Returns this file, which is in the working directory, in a form that can be saved elsewhere.
     func withAbsoluteKeyFile() throws -> Self {
         guard let relativeKeyFile else { return self }

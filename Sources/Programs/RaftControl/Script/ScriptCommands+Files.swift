@@ -6,7 +6,6 @@ internal import RaftPOSIX
 
 extension Flag {
     fileprivate static let size = Flag("--size", .required("N"), "the number of peers")
-    fileprivate static let demo = Flag("--demo", "turn probing off")
     fileprivate static let restartsAll = Flag("--restarts-all", "no peer will keep running")
 }
 
@@ -56,18 +55,14 @@ extension Command {
     /// Saves a version of `cluster.json` in `.run`, and prints the targets for the links
     /// `running.json` and `cluster.json` there.
     static let applyFile = Command(
-        forScript: "apply", "save the file that the peers will read", flags: [.size, .demo]
+        forScript: "apply", "save the file that the peers will read", flags: [.size]
     ) { context in
         let file = try context.loadScriptFile()
-        let isDemo = context.arguments.has(.demo)
-        var derived = try file.resized(to: try context.requestedSize() ?? file.size)
-        // The demo shows an election timeout. With probing, the followers would notice a frozen
-        // leader before that timeout.
-        if isDemo { derived = try derived.withoutProbing() }
+        let derived = try file.resized(to: try context.requestedSize() ?? file.size)
         let name = "cluster-\(derived.size).json"
         try derived.withAbsoluteKeyFile().save(as: ".run/\(name)")
         // Let the peers read cluster.json itself, so that the user can edit it and send SIGHUP.
-        if derived.size == file.size, !isDemo { return ["\(name) ../cluster.json"] }
+        if derived.size == file.size { return ["\(name) ../cluster.json"] }
         guard derived.relativeKeyFile != nil else { return ["\(name) \(name)"] }
         // Keep the path of the key file relative. Otherwise the path would change in a resize, and
         // the peers would mistake it for a new key file.
@@ -101,6 +96,20 @@ extension Command {
             directory = "\(first).\(number)"
         }
         return [directory]
+    }
+
+    /// Prints how to see the kind of failover that the cluster file does not choose.
+    static let suggestOtherFailover = Command(
+        forScript: "other-failover", "say how to see the other kind of failover"
+    ) { context in
+        let edit =
+            switch try context.loadScriptFile().configuration.timing.failover {
+            case .timeoutOnly:
+                #"To see a failover in milliseconds, delete "fastFailover": false from cluster.json"#
+            case .fast, .withoutProbing:
+                #"To let the random timeouts decide, set "fastFailover": false in cluster.json"#
+            }
+        return ["\(edit),", "and run \(context.script) demo again."]
     }
 
     private static func recordedMembers(in directory: String) -> [String]? {

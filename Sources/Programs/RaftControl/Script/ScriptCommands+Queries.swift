@@ -3,9 +3,31 @@ internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
+internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// Waits for a leader, but fails as soon as all peers have answered and none of them may lead.
+    static let awaitFirstLeader = Command(
+        forScript: "first-leader", "wait for the first leader after a start"
+    ) { context in
+        let client = try context.makeClient()
+        repeat {
+            let (found, view) = try client.waitForLeader(
+                until: min(context.deadline, .now + .milliseconds(300)))
+            if found != nil { return [] }
+            let blocker = view.verdict.allFindings.first {
+                $0.code == .noEligiblePeer || $0.code == .nothingToJoin
+            }
+            if let blocker, view.listedIDs.allSatisfy({ view.report(of: $0) != nil }) {
+                throw CommandError("the peers run, but \(view.verdict.text(of: blocker))")
+            }
+        } while Instant.now < context.deadline
+        throw CommandError(
+            "no leader after \(context.timeout.inWords); the peers still run, and "
+                + "\(context.script) status says what to do")
+    }
+
     /// Prints `LEADER TERM`.
     static let awaitAgreement = Command(
         forScript: "agreement", "wait until all peers follow the same leader"
@@ -87,10 +109,10 @@ extension LeaderTimeline.Tenure {
     /// How the peers of the demo found out that they needed this leader.
     fileprivate var causeInDemo: String {
         switch cause.flatMap(ElectionCause.init) {
-        // Probing is off, so only the leader's guard process can have reported its death.
-        case .refused: "its guard process told a follower to take over, so nobody had to time out"
+        case .refused: "its guard process or its closed port told the others, so nobody timed out"
+        case .silent: "the others probed the late leader in vain, so nobody timed out"
         case .timeout: "nobody told the others: they heard no heartbeat for an election timeout"
-        case .firstStart, .silent, .deposed, .leadershipTransfer, nil:
+        case .firstStart, .deposed, .leadershipTransfer, nil:
             "raftctl history gives the cause of the election as \"\(cause ?? "unknown")\""
         }
     }

@@ -12,8 +12,9 @@ enum ScriptCommands {
     static let name = "run-cluster"
 
     static let commands: [Command] =
-        [.describePeers, .planChange, .applyFile, .chooseData]
-        + [.awaitAgreement, .awaitService, .findFollower, .listMembers, .lastElection, .servePage]
+        [.describePeers, .planChange, .applyFile, .chooseData, .suggestOtherFailover]
+        + [.awaitFirstLeader, .awaitAgreement, .awaitService]
+        + [.findFollower, .listMembers, .lastElection, .servePage]
 
     static let syntax = ProgramSyntax(
         "raftctl \(name)", "work for run-cluster.sh",
