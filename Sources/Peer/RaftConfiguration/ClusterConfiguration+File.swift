@@ -104,7 +104,7 @@ extension ClusterConfiguration {
     /// failover off, or forbids bootstrapping a cluster.
     package var summary: [String] {
         let joining = "a peer with an empty disk joins this cluster, and never creates another"
-        let slow = #"with "fastFailover": false, that wait also follows a crash of the leader"#
+        let slow = #"with "fastFailover": false, that takes as long if the leader crashes"#
         return [timingSummary] + (timing.failover == .timeoutOnly ? [slow] : []) + [prioritySummary]
             + (mayBootstrap ? [] : [joining])
     }

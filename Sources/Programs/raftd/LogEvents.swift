@@ -91,8 +91,9 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         electionLost (info)
           The peer has lost an election. Fields: term.
         electionStarted (info)
-          The peer starts an election. With "fastFailover": false, it names a timeout that has
-          expired. Fields: term, reason, timeoutMicroseconds.
+          The peer starts an election. The last field is present only with "fastFailover": false,
+          and only if this peer's own timeout has expired.
+          Fields: term, reason, timeoutMicroseconds.
         evenNumber (warning)
           The number of peers is even. Four peers survive no more failures than three.
         failingHandOver (warning)
@@ -209,7 +210,8 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         recoveryHeld (warning)
           The peer begins no recovery, because a member still runs. Fields: other, address.
         removed (warning)
-          The peer has not been a member for 3 s, and neither votes nor leads. Fields: members.
+          The peer has not been a member for a few seconds, and neither votes nor leads.
+          Fields: members.
         repaired (warning)
           The peer has repaired its data directory at its start.
         repairWaits (warning)

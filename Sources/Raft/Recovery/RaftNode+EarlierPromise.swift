@@ -44,6 +44,6 @@ extension RaftNode {
 
     private mutating func scheduleElectionIfLeaderless(_ step: inout Step) {
         guard !isLeaderAlive(at: step.now), role.follower?.timer.hasSlot == false else { return }
-        scheduleFirstElection(&step)
+        skipTimeoutAfterStartIfAllowed(&step)
     }
 }

@@ -203,7 +203,7 @@ extension RaftNode {
             // the first election, it would need replies from *all* other peers.
             if !others.contains(where: awaitsProbeReply) {
                 recovery = nil
-                scheduleFirstElection(&step)
+                skipTimeoutAfterStartIfAllowed(&step)
             }
         } else if let votingRights {
             recovery = nil

@@ -69,7 +69,7 @@ extension RaftServer {
         step.log(.startedListening(startup, settings, saved: node.durable))
         step.log(settings.logDamage.map { .logDamaged($0) })
         step.log(startup.warnings.map { .misconfigured($0) })
-        // A peer that joins again still has the members of an old record.
+        // If the file has an odd number, the record is old or the members are already changing.
         if settings.membership.evenNumberAdvice != nil {
             step.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
         }
@@ -95,7 +95,7 @@ extension RaftServer {
         }
     }
 
-    /// Begins a shutdown.
+    /// Begins a shutdown, for example at SIGTERM.
     ///
     /// A leader keeps leading until its work has ended, and then hands over.
     package mutating func beginShutdown(_ step: inout ServerStep) {

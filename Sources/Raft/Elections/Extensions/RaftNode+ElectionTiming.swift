@@ -21,7 +21,7 @@ extension RaftNode {
 
     /// Schedules an early pre-vote for a peer that has started and found no leader, unless the
     /// cluster leaves that to the election timeout.
-    mutating func scheduleFirstElection(_ step: inout Step) {
+    mutating func skipTimeoutAfterStartIfAllowed(_ step: inout Step) {
         guard timing.failover != .timeoutOnly else { return }
         scheduleEarlyElection(after: nil, &step)
     }

@@ -16,8 +16,8 @@ extension RaftNode {
         }
         role.follower?.timer.restartForPreVote(as: step.makeElectionTimer(timing))
         guard isWillingToLead(at: step.now) else { return }
-        let skipsFirstTimeout = durable.term == .zero && timing.failover != .timeoutOnly
-        let timeoutCause: ElectionCause = skipsFirstTimeout ? .firstStart : .timeout
+        let isEarlyFirstElection = durable.term == .zero && timing.failover != .timeoutOnly
+        let timeoutCause: ElectionCause = isEarlyFirstElection ? .firstStart : .timeout
         var campaign = Campaign(
             at: step.now, cause: follower.failureDetector.suspicion ?? timeoutCause,
             suspectedLeader: follower.suspectedLeader, of: id)
