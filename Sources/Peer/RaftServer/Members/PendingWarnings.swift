@@ -46,8 +46,10 @@ struct PendingWarnings: Hashable, Sendable {
     ///
     /// No deadline is needed, because the election timer of a removed peer keeps causing steps.
     mutating func takeRemovalNotice(for node: borrowing RaftNode, at now: Instant) -> LogLine? {
-        guard let removalTime, now >= removalTime + Self.delay, let record = node.record
-        else { return nil }
+        guard let removalTime, let record = node.record else { return nil }
+        // If all peers have just started, a leader that adds this peer has yet to be elected.
+        let election = node.timing.electionTimeout.upperBound + .seconds(1)
+        guard now >= removalTime + max(Self.delay, election) else { return nil }
         if record.hasVoter(node.id, disk: node.disk) {
             self.removalTime = nil
             return nil
