@@ -90,11 +90,12 @@ start_cluster() {
     record_members
     save_settings
     start_peers "${ids[@]}"
-    if ! (ask_raftctl first-leader --timeout 15s); then
+    (ask_raftctl first-leader --timeout 15s) || {
+        local status=$?
         # The remedy may need running peers, as when all were drained before the last stop.
-        trap - EXIT
-        exit 1
-    fi
+        if ((status == 1)); then trap - EXIT; fi
+        exit "$status"
+    }
     # If the previous cluster was resized, its data still lists the members after that resize, so
     # wait for the membership to change back.
     run_raftctl members --wait --timeout 5s >/dev/null 2>&1 || true

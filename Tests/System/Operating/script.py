@@ -308,6 +308,21 @@ def resizes_keep_the_setting_and_raise_no_false_alarm(checkout):
     check('"fastFailover": false' in checkout.raftctl("check", status=None), "the derived file has the setting")
 
 
+def without_the_fast_failover_wait_outlasts_the_timeout_and_history_knows_the_start(checkout):
+    checkout.write(fastFailover=False)
+    checkout.script(3, "--", "sleep", "1d")
+    checkout.script("stop")
+    checkout.script(3, "--", "sleep", "1d")
+    checkout.script("kill", "leader")
+    checkout.raftctl("wait", "--timeout", "10s")
+    # Only a terminal gets the table of outages.
+    history = ["script", "-qec", "stty cols 120; .build/release/raftctl history", "/dev/null"]
+    wait(lambda: "DOWN FOR" in checkout.run(*history), "the outage is recorded")
+    check("the cluster started" in checkout.run(*history), checkout.run(*history))
+    refusal = checkout.raftctl("wait", "--term-after", 1000, status=1)
+    check("no new leader within 1.7 s" in refusal, refusal)
+
+
 def advised_commands(text):
     return re.findall(r"run (\S*run-cluster\.sh(?: restart| thaw)?(?: \d)*)", text)
 
@@ -815,6 +830,7 @@ def main():
                  reset_deletes_the_data_of_every_size_and_nothing_else,
                  the_demo_neither_uses_nor_changes_the_data_of_start,
                  resizes_keep_the_setting_and_raise_no_false_alarm,
+                 without_the_fast_failover_wait_outlasts_the_timeout_and_history_knows_the_start,
                  the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
                  the_short_help_fits_one_screen_and_agrees_with_the_whole_help,
                  kill_and_freeze_take_several_peers_and_resolve_their_names_first,

@@ -83,6 +83,11 @@ extension ClusterConfiguration {
         }
         guard !replies.isEmpty else { return nil }
         var timeline = LeaderTimeline(replies.map { ReportedLeaderChanges(of: $0.peer, $0.pages) })
+        if timing.failover == .timeoutOnly,
+            timeline.tenures.first?.cause == ElectionCause.timeout.rawValue
+        {
+            timeline.tenures[0].followsStartupTimeout = true
+        }
         let missing = targets.filter(\.replies.isEmpty).map(\.unreachable)
         timeline.add(MergedOutages(replies, missing: missing, clock), MachineNames(self), clock)
         return timeline

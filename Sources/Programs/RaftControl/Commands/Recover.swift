@@ -132,7 +132,7 @@ extension CommandContext {
         // The peers of run-cluster.sh are on this machine, so they can always start again.
         let view = try client.fetchClusterView(until: .now + .milliseconds(400))
         let silent = view.listedIDs.filter { view.report(of: $0) == nil }
-        guard !silent.isEmpty else { return CommandError("all peers answer, so leave out --gone") }
+        guard !silent.isEmpty else { return CommandError("nothing was changed: no peer is gone") }
         let ids = silent.map(\.description).joined(separator: " ")
         return CommandError(
             "nothing was changed: the peers of run-cluster.sh need no recovery. To bring back those "

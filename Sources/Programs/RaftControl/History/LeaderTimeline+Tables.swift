@@ -122,8 +122,7 @@ extension LeaderTimeline.Tenure {
         let term: Table.Cell = "\(leadership.term)"
         var rows: [(EventTime, [Table.Cell])] = []
         if outageBefore == nil, !isWithinOutage, !beganEarlier {
-            // Without the fast failover, the first election has a timeout as its cause.
-            let isStart = cause == ElectionCause.firstStart.rawValue || leadership.term == Term(1)
+            let isStart = cause == ElectionCause.firstStart.rawValue || followsStartupTimeout
             let why = isStart ? "the cluster started" : electionInWords
             rows.append((since, [isStart ? "-" : "unknown", name, term, .init(why)]))
         }

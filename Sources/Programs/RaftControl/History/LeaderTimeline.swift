@@ -60,6 +60,9 @@ struct LeaderTimeline: Equatable {
         ///
         /// It is `nil` if no peer knows the cause.
         var cause: String?
+        /// Whether the peers had just started, and waited for a timeout because the fast failover
+        /// is off.
+        var followsStartupTimeout = false
         /// How long the cluster had no leader before this tenure.
         ///
         /// It is `nil` if no peer remembers.

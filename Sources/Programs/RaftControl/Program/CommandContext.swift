@@ -65,11 +65,14 @@ struct CommandContext {
     ///
     /// `count` is the number of election timeouts that the command may have to wait for. For
     /// example, if `count` is 2 and the cluster's election timeout is 1 s longer than the standard
-    /// one, the command gets 2 s more. An explicit `--timeout` is not changed.
+    /// one, the command gets 2 s more. Without the fast failover, it gets two whole election
+    /// timeouts more, because every failover then waits for one. An explicit `--timeout` is not
+    /// changed.
     func extendingDefaultTimeout(forElectionTimeouts count: Int, of timing: Timing)
         -> CommandContext
     {
-        let excess = timing.electionTimeout.upperBound - Timing().electionTimeout.upperBound
+        let usual = timing.failover == .timeoutOnly ? .zero : Timing().electionTimeout.upperBound
+        let excess = timing.electionTimeout.upperBound - usual
         return withDefaultTimeout(timeout + max(.zero, excess) * count)
     }
 
