@@ -8,7 +8,7 @@ import Testing
     @Test(
         "the log says what a pause does, which differs between raftd and the library",
         arguments: [
-            (true, "a failure of the service causes no hand-over"),
+            (true, "it leaves the service to the operator"),
             (nil, "it does not hand over to a peer with a higher priority"),
         ] as [(Bool?, String)])
     func effect(hasCommand: Bool?, effect: String) {

@@ -183,6 +183,27 @@ extension CommandTests {
         }
     }
 
+    @Test("pause says that the end of a command and an earlier drain still move the service")
+    func exceptionsToPause() throws {
+        try withPeers { peers in
+            peers.change {
+                $0.editReport = {
+                    $0.isDrained = $0.isLeader
+                    $0.command = CommandReport(state: .running, timeInState: .zero)
+                    $0.command?.commandEndInPause = .resign
+                }
+            }
+            #expect(
+                peers.transcript("pause").contains(
+                    """
+                    A pause cannot keep a command stopped. If the command ends, the service still \
+                    moves to another machine (--on-exit resign).
+                    This machine is drained, so it still hands over as soon as another one can take \
+                    over. To prevent that, undrain it.
+                    """))
+        }
+    }
+
     @Test("raftctl transfer warns of a preferred peer, unless it prints JSON")
     func preferredPeer() throws {
         try withPeers { peers in

@@ -67,6 +67,54 @@ import Testing
         #expect(rig.server.node.lease(at: rig.now) != nil)
     }
 
+    @Test(
+        "a paused leader whose command cannot start hands over only after the pause",
+        arguments: [ExitPolicy.restart, .resign])
+    func failedStart(policy: ExitPolicy) {
+        var rig = Rig.withService(policy)
+        rig.lead()
+        #expect(rig.sendControlRequest(.pause(true))?.isAccepted == true)
+        for _ in 1...3 {
+            rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
+            rig.leadOn(for: .seconds(11))
+        }
+        rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
+        #expect(rig.messages(of: "transferStarted") == [])
+        _ = rig.sendControlRequest(.pause(false))
+        #expect(rig.messages(of: "transferStarted").count == 1)
+    }
+
+    @Test("under --on-exit exit, a paused raftd exits if its command cannot start")
+    func failedStartWithExit() {
+        var rig = Rig.withService(.exit)
+        rig.lead()
+        _ = rig.sendControlRequest(.pause(true))
+        rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
+        #expect(rig.server.peer.isStopping)
+    }
+
+    @Test(
+        "a paused leader stays after trouble with its address or systemd, but not at a shutdown",
+        arguments: [CommandEnd.RunEndReason.address, .silentSystemd, .shutdown])
+    func machineTrouble(reason: CommandEnd.RunEndReason) {
+        var rig = paused()
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: reason))))
+        rig.leadOn(for: .milliseconds(50))
+        #expect(rig.messages(of: "transferStarted").isEmpty == (reason != .shutdown))
+    }
+
+    @Test("a paused peer reports what the end of a command leads to, unless it has a unit")
+    func reportedReaction() {
+        for policy in ExitPolicy.allCases {
+            var rig = Rig.running(policy)
+            #expect(rig.state()?.command?.commandEndInPause == nil)
+            _ = rig.sendControlRequest(.pause(true))
+            #expect(rig.state()?.command?.commandEndInPause?.rawValue == policy.rawValue)
+        }
+        var rig = paused()
+        #expect(rig.state()?.command?.commandEndInPause == nil)
+    }
+
     @Test("a paused leader does not yield to a higher-priority peer until the pause ends")
     func noPreemption() {
         var rig = paused(isPreempting: true)

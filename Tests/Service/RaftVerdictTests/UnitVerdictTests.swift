@@ -22,6 +22,23 @@ struct UnitVerdictTests {
         #expect(verdict.passesCheck == (state == .running))
     }
 
+    @Test("the pause is named as the reason why a service that cannot start does not move")
+    func failedStartDuringPause() throws {
+        let verdict = try servingView {
+            $0[0].isPaused = true
+            $0[0].command?.state = .cannotStart
+            $0[0].command?.reason = "no such file"
+            $0.changeFollowers { $0.command?.passOverReason = .restartPolicy }
+        }.verdict
+        #expect(verdict.findings.map(\.code) == [.serviceFails, .paused] && !verdict.passesCheck)
+        #expect(
+            verdict.text(of: verdict.findings[0]).hasPrefix(
+                """
+                peer 1 cannot start the service (no such file), and does not hand over because it \
+                is paused: fix that error or, to let another machine take over, run raftctl resume
+                """))
+    }
+
     @Test("the health verdict says that the service is stopping while the leader stops it")
     func aPlannedStopIsCalledAStop() throws {
         let verdict = try servingView { $0[0].command?.state = .stopping }.verdict

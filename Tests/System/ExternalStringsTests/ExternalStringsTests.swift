@@ -191,6 +191,7 @@ private let pinnedStrings: [Strings] = [
             "mixedStandbys",
             "mayEscape", "unsignedWithoutKeys", "evenNumber", "singlePeer",
         ]),
+    Strings(CommandReport.EndReaction.self, ["restart", "resign", "exit"]),
     Strings(CommandReport.PassOverReason.self, ["links", "restart"]),
     Strings(CommandReport.StandbyState.self, ["warming", "ready", "answered"]),
     Strings(

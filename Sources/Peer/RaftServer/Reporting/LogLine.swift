@@ -229,7 +229,7 @@ extension LogLine {
         let effect =
             settings.isLibrary
             ? "it does not hand over to a peer with a higher priority"
-            : "a failure of the service causes no hand-over"
+            : "it leaves the service to the operator"
         return LogLine(.info, "paused", [], "is paused: \(effect) until raftctl resume")
     }
 

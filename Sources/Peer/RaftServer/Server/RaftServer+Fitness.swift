@@ -66,7 +66,7 @@ extension RaftServer {
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
-        guard node.isLeader else { return nil }
+        guard node.isLeader, !isHeldByPause else { return nil }
         func successor(for occasion: Successors.Occasion) -> NodeID? {
             node.rankSuccessors(at: now).choose(for: occasion)
         }

@@ -5,6 +5,12 @@ internal import Raft
 extension RaftServer {
     package var isPaused: Bool { settings.isPaused }
 
+    /// Whether this peer keeps the leadership even if it cannot run the service.
+    ///
+    /// The operator may be in the middle of a migration, which a start elsewhere would ruin. In the
+    /// library, a pause only suspends `preempt`, so work that is stuck still moves.
+    var isHeldByPause: Bool { isPaused && !settings.isLibrary }
+
     /// Handles `raftctl pause` or `raftctl resume`, and returns the reason if the request is
     /// refused.
     ///

@@ -121,6 +121,7 @@ package enum RunOutcome: Hashable, Sendable {
         /// A backoff begins, and the peer keeps leading, because the service is not at fault.
         case restart
         /// A backoff begins, and the peer hands over, because the problem lies with its machine.
+        /// A paused peer hands over only if its machine shuts down.
         case handOver
     }
 }

@@ -47,6 +47,11 @@ package struct CommandReport: Hashable, Sendable {
         case restartPolicy = "restart"
     }
 
+    /// What a peer does when its command ends, which is the value of `--on-exit`.
+    package enum EndReaction: String, Hashable, Sendable, CaseIterable {
+        case restart, resign, exit
+    }
+
     /// What the health check says about the user's server on one machine.
     package enum CheckState: String, Hashable, Sendable, CaseIterable {
         case pending, passing, failing
@@ -216,6 +221,11 @@ package struct CommandReport: Hashable, Sendable {
     /// leader, or if the peer knows of no such reason.
     package var passOverReason: PassOverReason?
 
+    /// What the peer does if its command ends, in spite of the pause.
+    ///
+    /// It is `nil` unless the peer is paused and the service is a command.
+    package var commandEndInPause: EndReaction?
+
     /// What to do about a health check that has timed out.
     package static let checkTimeoutAdvice = "if the service is only slow, raise --check-timeout"
 
@@ -286,6 +296,7 @@ extension CommandReport: WireObject {
         failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
         passOverReason = try fields.textIfPresent("passedOver").flatMap(PassOverReason.init)
+        commandEndInPause = try fields.textIfPresent("onExit").flatMap(EndReaction.init)
         reportedHealth =
             try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
     }
@@ -327,6 +338,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")
         fields.writeIfPresent(passOverReason?.rawValue, "passedOver")
+        fields.writeIfPresent(commandEndInPause?.rawValue, "onExit")
         if let reportedHealth { try fields.write(reportedHealth, "health") }
     }
 }

@@ -19,16 +19,23 @@ extension Command {
                 to migrate its data. Run it on the leader's machine, and run raftctl resume when you
                 are done.
 
-                A paused leader keeps the floating address, never starts a unit, and does not hand
-                over to a preferred machine. The pause survives a restart of the peer, but ends if
-                the peer sees another leader.
+                A paused leader keeps the floating address, and never starts a unit. It hands over
+                neither to a preferred machine nor because the service cannot start. The pause
+                survives a restart of the peer, but ends if the peer sees another leader.
 
                 With --check-on all, the health check goes on, and raftctl check reports its result.
                 A pause turns off any other check, and any check that runs as root.
 
-                A pause does not prevent every failover. If this machine dies or is cut off, it
-                still loses its lease, and another machine starts the service. raftctl transfer and
-                raftctl drain also still work.
+                During a pause, the service moves only in these cases:
+
+                  - This machine dies or shuts down, or its raftd stops.
+                  - It is cut off from the others, or loses the floating address's network.
+                  - You run raftctl transfer, or drain this machine.
+                  - It was drained before the pause, and finds a successor later.
+                  - You remove it from the cluster, or make it a witness.
+                  - Its data directory turns out to be an old copy.
+                  - The service is a command, and ends under --on-exit resign, which init sets.
+                  - Under --on-exit exit, a command ends, or the service cannot be started.
 
                 Exits with 1 unless this machine is the leader. If the cluster has keys, this
                 command needs the key file.
@@ -39,13 +46,19 @@ extension Command {
             ])
     ) { context in
         let client = try context.makeClient()
-        let (name, command) = try context.setPaused(true, client)
+        let (name, report) = try context.setPaused(true, client)
+        let command = report?.command
         let takeover =
             command?.isAddressOnly == true
             ? "takes the address" : "takes over and starts the service"
         let lines = [
             "\(name) is paused until you run: \(client.configuration.raftctl("resume"))",
             command?.check?.noticeAfterPause,
+            command?.commandEndInPause?.noticeAfterPause,
+            report?.isDrained == true
+                ? "This machine is drained, so it still hands over as soon as another one can take "
+                    + "over. To prevent that, undrain it."
+                : nil,
             "If this machine dies or is cut off, or its raftd stops, another one \(takeover). "
                 + "To prevent that, drain the others, and undrain them afterwards.",
         ]
@@ -67,9 +80,9 @@ extension Command {
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
-        let (name, command) = try context.setPaused(false, context.makeClient())
+        let (name, report) = try context.setPaused(false, context.makeClient())
         try context.console.write("\(name) is no longer paused.\n")
-        if command?.check == .failing {
+        if report?.command?.check == .failing {
             context.console.printNotice(
                 "the last health check on \(name) has failed; start your server there, unless you "
                     + "just have")
@@ -84,7 +97,7 @@ extension CommandContext {
     ///
     /// It is an error if the leader is not on this machine.
     fileprivate func setPaused(_ isPaused: Bool, _ client: ClusterClient) throws -> (
-        name: String, CommandReport?
+        name: String, StateReport?
     ) {
         let context = withDefaultTimeout(.seconds(2))
             .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
@@ -106,9 +119,9 @@ extension CommandContext {
             .pause(isPaused), to: leader, client)
         let limit = Instant.now + HealthCheckPlan.quickChecksTime
         while true {
-            let command = try? context.withFreshDeadline.fetchState(of: leader, client).command
-            guard !isPaused, command?.isAwaitingPass == true, .now < limit else {
-                return (name, command)
+            let report = try? context.withFreshDeadline.fetchState(of: leader, client)
+            guard !isPaused, report?.command?.isAwaitingPass == true, .now < limit else {
+                return (name, report)
             }
             Poll.sleep(for: .milliseconds(25))
         }
@@ -125,5 +138,18 @@ extension CommandReport.CheckState {
         self == .off
             ? "Until then, nothing is being checked here, so raftctl check will not see an outage."
             : "The health check goes on, but the address stays here even if the check fails."
+    }
+}
+
+extension CommandReport.EndReaction {
+    fileprivate var noticeAfterPause: String {
+        let consequence =
+            switch self {
+            case .restart: "raftd starts it again here"
+            case .resign: "the service still moves to another machine"
+            case .exit: "raftd exits, and the service still moves to another machine"
+            }
+        return "A pause cannot keep a command stopped. If the command ends, \(consequence) "
+            + "(--on-exit \(rawValue))."
     }
 }

@@ -48,6 +48,7 @@ struct SimulationChecker: Sendable {
     var replies = ReplyChecker()
     var priorities: PriorityChecker
     var drains = DrainChecker()
+    var pauses = PauseChecker()
     var health: [HealthChecker] = []
     var hooks: [HookChecker] = []
 

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftGuard
 internal import RaftVerdict
 internal import RaftWire
 
@@ -20,7 +21,10 @@ extension SimulatedOperator {
     private mutating func verifyCheckFailsDuringOutage(_ view: ClusterView) {
         let failures = cluster.serviceHistory.failuresInARow(at: now)
         let isDown = cluster.serviceHistory.isDownAfterFailure(at: now)
-        guard failures >= 2 || isDown else { return }
+        // During a pause, `raftd` does not count the ends of a unit, which may be the operator's work.
+        let areEndsCounted =
+            cluster.guardPlan.service != .units || view.leaderReport?.isPaused != true
+        guard (failures >= 2 && areEndsCounted) || isDown else { return }
         let verdict = view.verdict
         guard verdict.passesCheck else { return cluster.statistics[.badVerdicts] += 1 }
         let truth = isDown ? "while the service is down" : "after \(failures) failed runs in a row"

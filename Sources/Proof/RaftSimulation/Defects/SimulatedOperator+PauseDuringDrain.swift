@@ -12,7 +12,7 @@ extension SimulatedOperator {
 
     /// Drains the leader while a second operator pauses its successor.
     ///
-    /// The pause and the drains stay, so this has to be the last test of a run.
+    /// The pause and the drains stay, so a later test has to end them first.
     mutating func verifyDrainYieldsToPause() {
         guard hasNoViolations, peers.count > 1, let host = repairAllMachines(),
             let scenario = prepareDrain(of: host)

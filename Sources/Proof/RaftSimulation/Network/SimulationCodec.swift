@@ -46,6 +46,10 @@ enum SimulationCodec {
         return sequence
     }
 
+    static func isTransferRequest(_ bytes: [UInt8]) -> Bool {
+        if case .query(.transfer, _)? = try? codec.decode(bytes) { true } else { false }
+    }
+
     /// Decodes a reply to a client, with the sequence number of its request.
     static func reply(in bytes: [UInt8]) -> (Reply, sequence: UInt64)? {
         guard case .reply(let reply, _, let sequence)? = try? codec.decode(bytes) else {

@@ -148,8 +148,9 @@ package struct Simulation: Hashable, Sendable {
         }
         run.verifyServiceDespiteSilentSystemd()
         run.verifyWorkOutsideIsAwaited()
-        // This test comes last, because it leaves the leader paused.
+        // These tests come last, because they leave the leader paused.
         run.verifyDrainYieldsToPause()
+        run.verifyPauseHoldsDespiteRandomDefect()
         return run.cluster
     }
 

@@ -116,17 +116,21 @@ extension LeaderCommand {
     private func exitPolicy(after outcome: RunOutcome) -> ExitPolicy {
         switch outcome.consequences.nextStep {
         case .followExitPolicy: staysOnThisPeer(after: outcome) ? .restart : settings.exitPolicy
-        case .handOver: .resign
+        // A pause cannot keep the service on a machine that shuts down.
+        case .handOver: isPaused && outcome != .machineShutDown ? .restart : .resign
         case .carryOn, .delayIfRepeated, .restart: .restart
         }
     }
 
     /// Returns whether the service is restarted here regardless of `--on-exit`, as a standby is.
     private func staysOnThisPeer(after outcome: RunOutcome) -> Bool {
-        if outcome == .failedStart { return settings.isStandby }
+        if outcome == .failedStart {
+            return settings.isStandby || (isPaused && settings.exitPolicy == .resign)
+        }
         if run?.isStandby == true { return true }
         // While the peer is paused, a stopped unit or a failed check must not move the service.
-        // The guard may have begun to stop the service just before the pause.
+        // The guard may have begun to stop the service just before the pause. A command that ends
+        // does move, or a forgotten pause would turn one crash into a loop.
         return isPaused && (settings.plan.service == .units || outcome == .failedCheck)
     }
 

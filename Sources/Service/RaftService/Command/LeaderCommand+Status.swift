@@ -18,6 +18,7 @@ extension LeaderCommand {
         report.failing = isUnitOverdue(given: node, at: now) ? .stuck : node.host.fitness.reason
         report.reportedHealth = reportedHealth(on: peer, isStuck: report.failing == .stuck, at: now)
         report.passOverReason = passOverReason(given: node)
+        report.commandEndInPause = commandEndInPause
         report.cleanupFailure = failedCleanup?.problem
         report.mayEscape = settings.mayEscape
         report.isSystemdSilent = isSystemdSilent
@@ -39,6 +40,15 @@ extension LeaderCommand {
         }
         if isRunning, check.condition.isFailing { return .failingCheck }
         return isPaused && run.state == .starting ? .idle : run.state
+    }
+
+    private var commandEndInPause: CommandReport.EndReaction? {
+        guard isPaused, settings.plan.service == .command else { return nil }
+        return switch settings.exitPolicy {
+        case .restart: .restart
+        case .resign: .resign
+        case .exit: .exit
+        }
     }
 
     private var reportedStateStart: Instant {

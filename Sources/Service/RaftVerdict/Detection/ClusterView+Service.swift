@@ -76,6 +76,14 @@ extension ClusterView {
 
     var isLeaderPaused: Bool { leaderReport?.isPaused == true }
 
+    /// Why the service cannot start on the leader, if only a pause keeps it there.
+    ///
+    /// A leader without a network for the floating addresses hands over even during a pause.
+    var startErrorHeldByPause: String? {
+        guard let leader = leaderReport, leader.isPaused, !leader.isUnfit else { return nil }
+        return leader.command?.startError
+    }
+
     /// The electable followers that appear able to take over the service.
     package var serviceSuccessors: [StateReport] {
         // After `--on-exit exit`, the leader knows of a failure before the restarted peer does.
@@ -134,6 +142,7 @@ extension ClusterView {
         guard leaderServiceFindings.contains(where: { $0.code == .serviceFails }) else { return [] }
         // After a lost guard, the service stays on the leader whatever the links and options are.
         guard leaderReport?.command?.isProblemLostGuard != true else { return [] }
+        guard startErrorHeldByPause == nil else { return [] }
         func isPassedOver(for reason: CommandReport.PassOverReason) -> (StateReport) -> Bool {
             { $0.isWillingToLead && $0.command?.passOverReason == reason }
         }

@@ -29,7 +29,8 @@ extension Finding.Code {
     package static let serviceFails = Finding.Code(
         "serviceFails", .outage, causes: [.onSamePeers(.systemdSilent)], label: .failure("failing")
     ) {
-        $0.addressFailureSentence ?? $0.lostGuardSentence ?? $0.unitFailureSentence
+        $0.pausedStartSentence ?? $0.addressFailureSentence ?? $0.lostGuardSentence
+            ?? $0.unitFailureSentence
             ?? Sentence(
                 "the service on \($0.names) \($0.detail)",
                 remedy: $0.addingCheckTimeoutAdvice(to: $0.seeLog))
@@ -98,11 +99,9 @@ extension Finding.Code {
         "paused", .warning, holdsRollout: true, label: .condition("paused"),
         detection: .peers { $0.isPaused }
     ) {
-        // All peers of the script are on this machine.
-        let there = $0.view.script == nil ? " there" : ""
-        return Sentence(
+        Sentence(
             "\($0.names) \($0.are) paused\($0.effectOfPause)",
-            remedy: "when the work is done, run \(.raftctl("resume", on: .mentioned))\(there)")
+            remedy: "when the work is done, \($0.runResume)")
     }
 
     /// The service's `--cleanup` command has failed on a peer, and is being retried.
@@ -144,6 +143,20 @@ extension Wording {
     fileprivate var lostMainProcess: String {
         let hasEnded = peers.contains { view.report(of: $0)?.command?.mayBeDown == true }
         return hasEnded ? "; its main process has ended, so it may be down" : ""
+    }
+
+    fileprivate var runResume: Remedy {
+        // All peers of the script are on this machine.
+        let there = view.script == nil ? " there" : ""
+        return "run \(.raftctl("resume", on: .mentioned))\(there)"
+    }
+
+    /// The message for a paused leader that cannot start the service, or `nil` in any other case.
+    fileprivate var pausedStartSentence: Sentence? {
+        guard let error = view.startErrorHeldByPause else { return nil }
+        return Sentence(
+            "\(names) cannot \(setup.take) (\(error.printable)), and does not hand over because it is paused",
+            remedy: "fix that error or, to let another machine take over, \(runResume)")
     }
 
     fileprivate var effectOfPause: String {

@@ -96,14 +96,15 @@ struct ReportRuleTests {
         reports.expect(.checked, [.start, .wait(50), .pass], "\(running), timeInState 50 ms")
         reports.expect(.checked, [.start, .pass, .wait(50), .fail(1)], failing)
         reports.expect(.checked, [.start, .fail(1)], "\(failing), isUnchecked")
-        reports.expect(.checked, [.start, .pass, .fail(1), .pause], unchecked)
+        let paused = "commandEndInPause resign"
+        reports.expect(.checked, [.start, .pass, .fail(1), .pause], "\(unchecked), \(paused)")
         reports.expect(
             .checkedUnits, [.start, .pass, .fail(1), .activate], "starting, isUnchecked")
 
         let settings = CommandSettings.checkedEverywhere
         reports.expect(settings, [.orderChecks], "idle, isUnchecked")
         reports.expect(settings, [.orderChecks, .pass], "idle")
-        reports.expect(settings, [.orderChecks, .pass, .pause], "idle")
+        reports.expect(settings, [.orderChecks, .pass, .pause], "idle, \(paused)")
         reports.expect(
             settings, [.orderChecks, .fail(1)], "idle, reason exited with status 1")
         reports.expect(settings, [.orderChecks, .pass, .start], unchecked)

@@ -1,0 +1,87 @@
+import Raft
+import RaftGuard
+import RaftServer
+import RaftService
+import RaftWire
+import Testing
+
+@testable import RaftSimulation
+
+@Suite("What moves a paused service, and what does not")
+struct PauseStories {
+    private func start(_ policy: ExitPolicy, peers: Int = 3, isStandby: Bool = false) throws
+        -> (SimulatedOperator, host: Int)
+    {
+        var settings = Settings(peers: peers, seed: 1)
+        settings.hasGuards = true
+        settings.command = CommandSettings(name: "app", exitPolicy: policy, isStandby: isStandby)
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        return (run, try #require(run.serviceHost))
+    }
+
+    /// This is the course of `raftsim --seed 60637942 --peers 2 --defects --verdict`.
+    @Test(
+        "a drain moves the service to a machine without the program, where a pause keeps it",
+        arguments: [ExitPolicy.restart, .resign])
+    func pauseAfterDrainToBrokenMachine(policy: ExitPolicy) throws {
+        var (run, origin) = try start(policy, peers: 2)
+        let broken = 1 - origin
+        run.cluster.setDefect(.lacksProgram, at: broken)
+        run.cluster.sendQuery(.drain, to: origin)
+        run.cluster.run(for: .seconds(1))
+        try #require(run.cluster.leader == broken)
+
+        run.cluster.sendQuery(.undrain, to: origin)
+        run.cluster.sendQuery(.pause(true), to: broken)
+        run.cluster.run(for: .seconds(30))
+        #expect(run.cluster.leader == broken && run.peers[broken].server.peer.isPaused)
+        #expect(!run.cluster.hostsService(origin))
+
+        run.cluster.sendQuery(.pause(false), to: broken)
+        run.cluster.run(for: .seconds(2))
+        #expect(run.cluster.hostsService(origin))
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
+        "a paused leader that cannot start the service still obeys a transfer and a drain",
+        arguments: [Query.transfer(to: nil), .drain], [false, true])
+    func order(_ query: Query, isStandby: Bool) throws {
+        var (run, host) = try start(.resign, isStandby: isStandby)
+        run.verifyPauseHolds(on: host, despite: .lacksProgram)
+        try #require(run.peers[host].server.peer.isPaused)
+        run.cluster.sendQuery(query, to: host)
+        run.cluster.run(for: .seconds(2))
+        #expect(try #require(run.serviceHost) != host)
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
+        "a command that ends during a pause stays only under --on-exit restart",
+        arguments: ExitPolicy.allCases)
+    func commandEnds(policy: ExitPolicy) throws {
+        var (run, host) = try start(policy)
+        run.cluster.sendQuery(.pause(true), to: host)
+        run.cluster.setDefect(.exits(status: 1, after: .seconds(1), passesCheck: false), at: host)
+        run.cluster.run(for: .seconds(5))
+        #expect((try #require(run.cluster.leader) == host) == (policy == .restart))
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test("a leader that was drained before its pause hands over once it finds a successor")
+    func earlierDrain() throws {
+        var (run, host) = try start(.resign, peers: 2)
+        for index in [1 - host, host] {
+            run.cluster.sendQuery(.drain, to: index)
+            run.cluster.run(for: .seconds(1))
+        }
+        run.cluster.sendQuery(.pause(true), to: host)
+        run.cluster.run(for: .seconds(1))
+        try #require(run.peers[host].server.peer.isPaused)
+        run.cluster.sendQuery(.undrain, to: 1 - host)
+        run.cluster.run(for: .seconds(2))
+        #expect(run.serviceHost == 1 - host)
+        #expect(run.cluster.violations == [])
+    }
+}
