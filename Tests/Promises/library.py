@@ -95,7 +95,7 @@ def algorithm_example():
 def examples():
     """The source of each example in the documentation, by the name of its program."""
     page = read(f"{TOP}/Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md")
-    election, group, counter, jobs = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)
+    election, group, work, counter, jobs = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)
     check(counter.count("\n") <= 30, "the counter has more than 30 lines")
     return {
         "algorithm": algorithm_example()[0],
@@ -103,6 +103,7 @@ def examples():
         "election": WORK + election,
         "group": WORK + re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE,
         "jobs": WORK + jobs,
+        "work": WORK + work,
     }
 
 

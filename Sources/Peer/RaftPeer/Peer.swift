@@ -122,8 +122,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///
     /// If the work throws without being cancelled, the peer logs the error and hands over. If no
     /// other peer can take over, the work is retried after a delay that grows from 0.1 s to 10 s.
-    /// If the work returns, the peer remains the leader. This method does not return until the work
-    /// has ended.
+    /// If the work returns, the peer logs that, and remains the leader. This method does not return
+    /// until the work has ended.
     public func run(leading work: @escaping @Sendable (Term) async throws -> Void) async throws {
         try mailbox.markRunning()
         _ = mailbox.post(.input(.workExpected))
@@ -268,7 +268,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///
     /// The work is cancelled shortly before the lease can end, before a hand-over to another peer,
     /// and when the calling task is cancelled. A hand-over waits until the work has returned, but
-    /// at most 10 s. A second call waits until the first has returned.
+    /// at most 10 s. A second call waits until the first has returned, and the log warns if that
+    /// takes 10 s on the leader.
     ///
     /// Nothing can kill work that ignores its cancellation, so use the term as a fencing token.
     ///

@@ -45,7 +45,7 @@ struct PendingCalls {
     /// The unfinished calls of `lead`, oldest first.
     ///
     /// Only the first call waits for the leader's lease or holds it.
-    private var leadCalls: [LeaderWorkRequest] = []
+    private var leadCalls: [(call: LeaderWorkRequest, ticket: UInt64)] = []
 
     /// The limit on the total size of unanswered proposals, which keeps a burst of proposals from
     /// delaying heartbeats.
@@ -68,13 +68,10 @@ struct PendingCalls {
             reads[lastTicket] = reader
             return [.read(ticket: lastTicket)]
         case .lead(let call):
-            leadCalls.append(call)
-            return leadCalls.count == 1 ? [.workWaiting] : []
-        case .release(let call):
-            let wasFirst = leadCalls.first === call
-            leadCalls.removeAll { $0 === call }
-            guard wasFirst else { return [] }
-            return leadCalls.isEmpty ? [.workEnded] : [.workEnded, .workWaiting]
+            lastTicket += 1
+            leadCalls.append((call, lastTicket))
+            return leadCalls.count == 1 ? [.workWaiting] : [.workQueued(ticket: lastTicket)]
+        case .release(let call): return removeLeadCall(call)
         case .reload(let files): return files.inputs.map(Input.peer)
         case .input(let input): return [input]
         case .fail(let error):
@@ -84,6 +81,15 @@ struct PendingCalls {
         }
     }
 
+    /// Removes a call of `lead` that has ended, and returns the resulting inputs for the server.
+    private mutating func removeLeadCall(_ call: LeaderWorkRequest) -> [Input] {
+        guard let index = leadCalls.firstIndex(where: { $0.call === call }) else { return [] }
+        let removed = leadCalls.remove(at: index)
+        guard index == 0 else { return [.workDequeued(ticket: removed.ticket)] }
+        guard let next = leadCalls.first else { return [.workEnded] }
+        return [.workEnded, .workDequeued(ticket: next.ticket), .workWaiting]
+    }
+
     /// Passes the server's actions on to the waiting calls and the state machine.
     ///
     /// - Returns: Proposals from the backlog, if the server now has room for more.
@@ -91,9 +97,9 @@ struct PendingCalls {
         for order in actions.orders {
             switch order {
             case .start(let term, let instant):
-                leadCalls.first?.scheduleCancellation(at: instant)
-                leadCalls.first?.term.resolve(.success(term))
-            case .cancel(let instant): leadCalls.first?.scheduleCancellation(at: instant)
+                leadCalls.first?.call.scheduleCancellation(at: instant)
+                leadCalls.first?.call.term.resolve(.success(term))
+            case .cancel(let instant): leadCalls.first?.call.scheduleCancellation(at: instant)
             }
         }
         var unqueued = actions.jobs[...]
@@ -159,14 +165,14 @@ struct PendingCalls {
 
     /// Cancels the closure that `lead` is running, because a stopped peer can no longer renew its
     /// lease.
-    func cancelLeaderWork() { leadCalls.first?.scheduleCancellation(at: .zero) }
+    func cancelLeaderWork() { leadCalls.first?.call.scheduleCancellation(at: .zero) }
 
     /// Fails all waiting calls, because the peer has stopped.
     func failAll() {
         for proposal in proposals.values { proposal.response.fail(PeerError.outcomeUnknown) }
         for proposal in backlog { proposal.response.fail(PeerError.stopped) }
         for reader in reads.values { reader(.failure(.stopped)) }
-        for call in leadCalls { call.term.fail(PeerError.stopped) }
+        for (call, _) in leadCalls { call.term.fail(PeerError.stopped) }
     }
 }
 

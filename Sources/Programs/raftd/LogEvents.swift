@@ -303,6 +303,10 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           The work of a RaftPeer has thrown an error. Fields: term, detail.
         workLingers (error)
           The work of a RaftPeer ignores its cancellation, and the peer hands over anyway.
+        workReturned (warning)
+          The work of a RaftPeer has returned, and the peer leads on without it. Fields: term.
+        workWaits (warning)
+          A call of a RaftPeer's lead has waited 10 s on the leader behind other work.
         """#),
     .init(
         "Reasons",

@@ -19,7 +19,8 @@ extension Verdict: CustomStringConvertible {
                 serviceSummary, Self.noLeaderText, lacksMajority ? majority : nil)
         }
         // "nginx runs on db2" already says who leads.
-        let namesLeader = serviceSummary != nil && serviceHosts == [agreedLeader.leader]
+        let namesLeader =
+            serviceSummary != nil && serviceHosts == [agreedLeader.leader] && !hasWorkReturned
         let leader = namesLeader ? nil : view.machines.describe(agreedLeader)
         return Self.joinedBySemicolons(
             serviceSummary, leader, agreementSummary, redundancySummary(unlessStatedIn: printed))
@@ -118,6 +119,10 @@ extension Verdict: CustomStringConvertible {
             default: "\(name) is down, although \(place)"
             }
         }
+        if hasWorkReturned {
+            return
+                "the work of \(name) has returned on \(view.machines.namesJoinedByAnd(serviceHosts))"
+        }
         let command = view.leaderReport?.command
         let state =
             if command?.isRetryingAfterFailures == true {
@@ -128,6 +133,11 @@ extension Verdict: CustomStringConvertible {
                 "runs"
             }
         return "\(name) \(state) on \(view.machines.namesJoinedByAnd(serviceHosts))"
+    }
+
+    /// Whether the work of a `RaftPeer` counts as running, although it has returned.
+    private var hasWorkReturned: Bool {
+        serviceHosts.allSatisfy { view.report(of: $0)?.command?.hasWorkReturned == true }
     }
 
     /// The peers on which the service is running or, if only the address moves, that hold it.

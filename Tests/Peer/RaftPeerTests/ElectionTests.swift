@@ -92,6 +92,10 @@ struct ElectionTests {
             try await waitUntil("the work") { terms.withLock { $0.last } == term }
             #expect(try await peer.lead { $0 } == term)
             try await waitUntil("no finding") { try trio.verdict().passesCheck }
+            try await waitUntil("the report") {
+                try trio.verdict().summary.contains("has returned")
+            }
+            #expect(trio.hasLogged("the work has returned in term \(term)"))
             await #expect(throws: PeerError.alreadyRunning) {
                 try await peer.run(leading: { _ in })
             }

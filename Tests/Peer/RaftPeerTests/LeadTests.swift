@@ -42,6 +42,18 @@ struct LeadTests {
         }
     }
 
+    @Test("the log warns of a call of lead that waits behind endless work")
+    func waitingCall() async throws {
+        try await Trio.running(count: 1, timing: Trio.slowTiming) { trio in
+            let peer = try await trio.leader().peer
+            let calls = (1...2).map { _ in
+                Task { try await peer.lead { _ in try await Task.sleep(for: .seconds(600)) } }
+            }
+            try await waitUntil("the warning") { trio.hasLogged("a call of lead has waited 10 s") }
+            for call in calls { call.cancel() }
+        }
+    }
+
     @Test(
         "a stopping leader waits for its cancelled work to end before the next leader starts the work"
     )

@@ -86,6 +86,7 @@ extension WorkEnd {
             report: running for 6000 ms, exits 0
             health: failed runs 0, failed on [], proven
             history: nothing
+            warning: the work has returned in term 5; this peer leads on, and starts the work again only in its next term
             reaction: nothing
             """),
         WorkEnd(
@@ -156,6 +157,7 @@ extension WorkEnd {
             report: running for 2000 ms, exits 0
             health: failed runs 0, failed on []
             history: stopped at 2303 ms
+            warning: the work has returned in term 5; this peer leads on, and starts the work again only in its next term
             reaction: hands over
             """),
         WorkEnd(

@@ -16,6 +16,21 @@ extension LogLine {
         )
     }
 
+    static func workReturned(in term: Term) -> LogLine {
+        LogLine(
+            .warning, "workReturned", [.term(term)],
+            "the work has returned in term \(term); this peer leads on, and starts the work again "
+                + "only in its next term")
+    }
+
+    static func workWaitsBehindOtherWork(for duration: Duration) -> LogLine {
+        LogLine(
+            .warning, "workWaits", [],
+            "a call of lead has waited \(duration.components.seconds) s behind other work, and "
+                + "starts only after that has returned; to run several jobs at once, put them into "
+                + "one task group")
+    }
+
     static var stateMachineBlocked: LogLine {
         LogLine(
             .error, "stateMachineBlocked", [],

@@ -41,6 +41,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case workWaiting
         /// The leader's work has returned, or is no longer waiting for the lease.
         case workEnded
+        /// More work has arrived, which has to wait until all earlier work has ended.
+        case workQueued(ticket: UInt64)
+        /// That work has become the first in the queue, or has been cancelled.
+        case workDequeued(ticket: UInt64)
         /// Asks the peer to hand over its leadership and then stop.
         ///
         /// ``Actions/hasStopped`` reports when it has.
@@ -76,6 +80,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     package var peer: RaftServer<Machine>
     private var work = LeaderWorkController()
+    private var queuedWork = QueuedWorkWatch()
     private var attempts: LeaderWorkAttempts?
     private var health = StateMachineHealth()
 
@@ -90,6 +95,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             // A follower that does not probe would otherwise sleep until its election timer.
             let trustEnd = trustedLeader == nil ? nil : peer.node.leaderTrustEnd
             return peer.deadline.orEarlier(work.nextUpdateTime(for: peer.node)).orEarlier(trustEnd)
+                .orEarlier(work.state == .ended ? nil : queuedWork.warningTime)
         }
     }
 
@@ -131,6 +137,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         if case .start(let term, _) = order {
             peer.report(.run(.up(since: now), in: term, at: now))
         }
+        queuedWork.warnIfOverdue(behind: work.state, isLeader: peer.node.isLeader, &step)
         attempts?.updateReportedState(work, peer.node, at: now)
         attempts?.history.failback.observe(peer, at: now)
         reportWorkStatusToRaftServer(at: now)
@@ -239,6 +246,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .workFinished(let error): finishWork(error: error, &step)
         case .workWaiting: work.markWorkWaitingForLease()
         case .workEnded: work.markWorkEnded()
+        case .workQueued(let ticket): queuedWork.addCall(ticket, at: step.now)
+        case .workDequeued(let ticket): queuedWork.removeCall(ticket)
         case .stop: if !peer.isStopping { beginShutdown(&step) }
         }
     }
@@ -247,7 +256,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         switch query {
         case .state(let asksForLease, let client):
             var state = peer.stateReport(at: step.now)
-            state.command = attempts?.report(peer.addingRecentRuns(to: serviceHealth), at: step.now)
+            state.command = attempts?.report(
+                peer.addingRecentRuns(to: serviceHealth), peer.node, at: step.now)
             if health.isBlocked {
                 state.stateMachineFault = .blocked
             } else {

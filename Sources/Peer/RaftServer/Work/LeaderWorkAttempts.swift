@@ -10,7 +10,8 @@ struct LeaderWorkAttempts: Hashable, Sendable {
 
     /// The term in which the work returned without an error.
     ///
-    /// The work is still reported as running for as long as this peer leads that term.
+    /// The work counts as running for as long as this peer leads that term, but the report also says
+    /// that it has returned.
     private var finishedTerm: Term?
 
     init(at now: Instant) { stateStartTime = now }
@@ -19,7 +20,11 @@ struct LeaderWorkAttempts: Hashable, Sendable {
     ///
     /// `error` is `nil` if the work succeeded.
     mutating func recordWorkFinished(in term: Term, error: String?, _ step: inout ServerStep) {
-        guard let error else { return finishedTerm = term }
+        guard let error else {
+            if finishedTerm != term { step.log(.workReturned(in: term)) }
+            finishedTerm = term
+            return
+        }
         recordEnd(as: .crashed, in: term, at: step.now)
         enterState(.backingOff, at: step.now)
         report.reason = "with the error \(error.truncated(toBytes: 80))"
@@ -56,8 +61,9 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         stateStartTime = now
     }
 
-    func report(_ health: ServiceHealth, at now: Instant) -> CommandReport {
+    func report(_ health: ServiceHealth, _ node: RaftNode, at now: Instant) -> CommandReport {
         var report = report
+        report.hasWorkReturned = termOfFinishedWork(node) != nil
         report.timeInState = now - stateStartTime
         report.exits = history.exits
         report.reportedHealth = health

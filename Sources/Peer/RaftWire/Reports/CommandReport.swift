@@ -226,6 +226,11 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` unless the peer is paused and the service is a command.
     package var commandEndInPause: EndReaction?
 
+    /// Whether the work of a `RaftPeer` has returned in the term that the peer leads.
+    ///
+    /// The ``state`` stays `running`, because work is allowed to return.
+    package var hasWorkReturned = false
+
     /// What to do about a health check that has timed out.
     package static let checkTimeoutAdvice = "if the service is only slow, raise --check-timeout"
 
@@ -297,6 +302,7 @@ extension CommandReport: WireObject {
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
         passOverReason = try fields.textIfPresent("passedOver").flatMap(PassOverReason.init)
         commandEndInPause = try fields.textIfPresent("onExit").flatMap(EndReaction.init)
+        hasWorkReturned = try fields.flagIfPresent("returned")
         reportedHealth =
             try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
     }
@@ -339,6 +345,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(standby?.rawValue, "standby")
         fields.writeIfPresent(passOverReason?.rawValue, "passedOver")
         fields.writeIfPresent(commandEndInPause?.rawValue, "onExit")
+        fields.writeIfSet(hasWorkReturned, "returned")
         if let reportedHealth { try fields.write(reportedHealth, "health") }
     }
 }

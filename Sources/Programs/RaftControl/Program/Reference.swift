@@ -133,6 +133,9 @@ extension Raftctl {
               In command: true if a failed health check ended the last run.
             lostGuard
               In command: true if the last run ended because raftd's guard process was killed.
+            returned
+              In command: true if the work of a RaftPeer has returned in this term. Its state stays
+              running.
             interruptions, sparingTimeout
               In command: how often an expired lease has stopped the service within an hour, and
               an election timeout in milliseconds that would have prevented it.

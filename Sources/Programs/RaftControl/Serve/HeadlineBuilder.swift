@@ -117,6 +117,8 @@ struct HeadlineBuilder {
             if setup == .address {
                 let health = leader.command?.check == .passing ? ", healthy since {since}" : ""
                 headline.text = "\(service): \(verdict.view.addressesAre) on \(machine)\(health)"
+            } else if leader.command?.hasWorkReturned == true {
+                headline.text = "The work of \(service) has returned on \(machine)"
             } else if stateStart != nil {
                 headline.text =
                     "\(service) runs on \(machines.nameWithAddress(of: leader.id)) since {since}"

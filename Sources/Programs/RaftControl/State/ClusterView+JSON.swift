@@ -135,6 +135,7 @@ extension CommandReport {
         if let startDoubt { json.write(startDoubt, "doubt") }
         if failedCheck { json.write(true, "failedCheck") }
         if hasLostGuard { json.write(true, "lostGuard") }
+        if hasWorkReturned { json.write(true, "returned") }
         if let interruptions { json.write(interruptions, "interruptions") }
         if let suggestedElectionTimeout {
             json.write(milliseconds: suggestedElectionTimeout, "sparingTimeout")

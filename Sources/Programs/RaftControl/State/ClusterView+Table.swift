@@ -175,6 +175,7 @@ extension CommandReport {
             return problem == .obstructed
                 ? "\(word): \(problemDescription)" : problemDescription
         }
+        if hasWorkReturned { return "has returned" }
         if mayBeDown { return "may be down, and systemd does not answer" }
         if isSystemdSilent { return "\(word), but systemd does not answer" }
         let showsDuration = standby != nil || state == .running

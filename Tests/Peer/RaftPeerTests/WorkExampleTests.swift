@@ -1,0 +1,85 @@
+import FoundationEssentials
+import Raft
+import RaftPeer
+import RaftTesting
+import Testing
+
+/// The example of the leader's work from the documentation.
+func work(on peer: Peer<some StateMachine>) async throws {
+    let (jobs, feed) = AsyncStream.makeStream(of: String.self)
+    do {
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask {
+                while true {
+                    feed.yield("job")
+                    try await Task.sleep(for: .seconds(1))
+                }
+            }
+            group.addTask {
+                for await job in jobs { try await peer.propose(Array(job.utf8)) }
+            }
+        }
+    } catch {
+        guard Task.isCancelled else { throw error }
+        _ = try await Task { try await peer.propose(Array("stopped".utf8)) }.value
+    }
+}
+
+/// A state machine that lists its commands.
+private struct Journal: StateMachine {
+    var commands: [String] = []
+
+    init() {}
+
+    init?(snapshot: [UInt8]) {
+        commands = snapshot.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
+        commands.append(String(decoding: command, as: UTF8.self))
+        return []
+    }
+
+    func snapshot() -> [UInt8] { commands.flatMap { $0.utf8 + [0] } }
+}
+
+@Suite("The documentation's example of the leader's work", .limited)
+struct WorkExampleTests {
+    @Test("the example in the documentation is identical to the code that is tested here")
+    func sameLines() throws {
+        let top = #filePath.replacing("Tests/Peer/RaftPeerTests/WorkExampleTests.swift", with: "")
+        let page = try String(
+            contentsOfFile: top + "Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md", encoding: .utf8
+        )
+        let example = try #require(page.firstMatch(of: /(?s)\n(func work\(on.*?)```/)).1
+        #expect(try String(contentsOfFile: #filePath, encoding: .utf8).contains(example))
+    }
+
+    @Test("each run does jobs, and proposes a last command after its cancellation")
+    func severalRuns() async throws {
+        let trio = try Trio(count: 1, timing: Trio.slowTiming)
+        let peer = try trio.make(Journal(), NodeID(1))
+        try await peer.whileRunning {
+            for _ in 1...2 {
+                let run = Task { try await peer.lead { _ in try await work(on: peer) } }
+                try await waitUntil("a job") {
+                    await peer.readLocally { $0.commands.last == "job" }
+                }
+                run.cancel()
+                try await run.value
+                #expect(try await peer.read { $0.commands.last } == "stopped")
+            }
+        }
+    }
+
+    @Test("a peer that stops waits for the last command")
+    func stop() async throws {
+        let trio = try Trio(count: 1, timing: Trio.slowTiming)
+        let peer = try trio.make(Journal(), NodeID(1))
+        let run = Task { try await peer.run(leading: { _ in try await work(on: peer) }) }
+        try await waitUntil("a job") { await peer.readLocally { $0.commands.last == "job" } }
+        run.cancel()
+        try await run.value
+        #expect(await peer.readLocally { $0.commands.last } == "stopped")
+    }
+}
