@@ -82,6 +82,19 @@ struct FailbackDelayTests {
         #expect(run.cluster.violations == [])
     }
 
+    @Test("a preferred machine without --standby leaves the service on a machine that has it")
+    func coldPreferredMachine() {
+        var settings = ServiceSetup.standby.settings(priorities: [2, 1, 1])
+        settings.peersWithoutStandby = 1
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        if run.cluster.leader == 0 { run.cluster.sendQuery(.transfer(to: NodeID(at: 1)), to: 0) }
+        run.cluster.run(for: .seconds(120))
+        #expect(run.cluster.hasProvenService && !run.cluster.hostsService(0))
+        run.verifyFailbackDelays()
+        #expect(run.cluster.violations == [])
+    }
+
     /// Returns a cluster whose service has just arrived on the preferred peer 1.
     private func cluster(_ setup: ServiceSetup, check: HealthCheckPlan = HealthCheckPlan())
         -> SimulatedOperator

@@ -43,11 +43,18 @@ extension SimulatedOperator {
     }
 
     /// The only machine with the highest priority, if a failure moves the service away and back.
+    ///
+    /// A machine without `--standby` does not get the service back from one that has the option.
     private var machineThatFailsBack: Int? {
         guard settings.preempts, settings.command?.exitPolicy != .restart else { return nil }
         let priorities = peers.indices.map(settings.priority)
         let highest = peers.indices.filter { priorities[$0] == priorities.max() }
-        return highest.count == 1 && priorities.count { $0 > 0 } > 1 ? highest.first : nil
+        guard highest.count == 1, let preferred = highest.first else { return nil }
+        let spares = peers.indices.filter { $0 != preferred && priorities[$0] > 0 }
+        let isColderThanSpare =
+            settings.command(of: preferred)?.isStandby != true
+            && spares.contains { settings.command(of: $0)?.isStandby == true }
+        return spares.isEmpty || isColderThanSpare ? nil : preferred
     }
 
     private mutating func verifyFailback(to preferred: Int, takes expected: Duration) {
