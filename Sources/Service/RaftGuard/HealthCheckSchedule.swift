@@ -19,10 +19,11 @@ internal import Raft
 ///   8 s. If `keepFullGracePeriod()` had been called, only the failures from 10 s on would count.
 ///
 /// *Extra checks* between the regular ones look for the first pass, so that `raftctl drain` does not
-/// have to wait for a long interval. They decide nothing: their failures are ignored, their pass
-/// does not end the grace period, and they are killed when a regular check is due. With an interval
-/// of 30 s, a server that loads for 45 s fails only the regular check at 30 s. An extra check sees
-/// it work at about 45 s, and the next regular one still comes at 60 s.
+/// have to wait for a long interval. Their pass resets the count of failures, and lets `raftd`
+/// prove the run, but it does not end the grace period. Their failures are ignored, and they are
+/// killed when a regular check is due. With an interval of 30 s, a server that loads for 45 s fails
+/// only the regular check at 30 s. An extra check sees it work at about 45 s, and the next regular
+/// one still comes at 60 s.
 struct HealthCheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         /// No check is running, and the next one starts at `until`.
@@ -139,6 +140,21 @@ struct HealthCheckSchedule: Hashable, Sendable {
         phase = .waiting(until: now)
     }
 
+    private func assertInvariants() {
+        assert(!isOnlyObserving || isOfMachine, "a pause turns the checks of a run off")
+        assert(!isOnlyObserving || !plan.runsAsRoot, "a pause turns a check as root off")
+        assert(!keepsFullGracePeriod || !isOfMachine, "only a run needs its full grace period")
+        assert(!isDisabled || !isPassing, "a pass needs a check that could withdraw it")
+        assert(!isDisabled || !hasPassed, "no pass counts while the checks are off")
+        assert(!isDisabled || consecutiveFailures == 0, "no failure counts while they are off")
+        assert(!isPassing || consecutiveFailures == 0, "a counted failure withdraws the pass")
+        assert(!isPassing || extraChecksPeriod == nil, "extra checks end with the awaited pass")
+        assert(excusedFailures <= Self.maxExcusedFailures, "a stalling machine has few excuses")
+        if case .running(let timeoutAt, _) = phase, isExtraCheck {
+            assert(timeoutAt <= nextRegularStart, "an extra check delays no regular one")
+        }
+    }
+
     /// Resets the failure count and begins a new grace period.
     ///
     /// If `isDisabled` is true, no further check starts until the next call of this method.
@@ -161,10 +177,12 @@ struct HealthCheckSchedule: Hashable, Sendable {
         if !isOfMachine, !isDisabled, !isPassing, plan.interval > Self.extraCheckInterval {
             beginExtraChecks(at: now)
         }
+        assertInvariants()
     }
 
     /// Begins or ends a pause for the checks of `--check-on all`.
     mutating func setMachineChecksPaused(_ isPaused: Bool, at now: Instant) {
+        defer { assertInvariants() }
         isOnlyObserving = isPaused && !plan.runsAsRoot
         guard !isOnlyObserving else { return }
         restart(isDisabled: isPaused, at: now)
@@ -179,6 +197,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         isPassing = false
         extraChecksPeriod = now..<now + plan.longestStart
         if case .waiting = phase { phase = .waiting(until: now) }
+        assertInvariants()
     }
 
     mutating func endExtraChecks() {
@@ -187,7 +206,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
     }
 
     /// Makes the current grace period last its full length, even if a check passes.
-    mutating func keepFullGracePeriod() { keepsFullGracePeriod = true }
+    mutating func keepFullGracePeriod() {
+        keepsFullGracePeriod = true
+        assertInvariants()
+    }
 
     /// Ignores the result of the running check, which the guard is killing for a reason other than
     /// a timeout.
@@ -222,6 +244,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
 
     /// Returns whether it is time to start a check, or to kill one that has timed out.
     mutating func advance(at now: Instant) -> Action {
+        defer { assertInvariants() }
         detectMachineSuspension(at: now)
         switch phase {
         case .waiting(let until) where now >= until && !isDisabled:
@@ -278,7 +301,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
     ///
     /// - Returns: The result to report to `raftd`, or `nil` if there is nothing to report.
     mutating func recordCheckEnd(_ failure: TaskFailure?, at now: Instant) -> HealthCheckResult? {
-        defer { scheduleNextCheck(after: now) }
+        defer {
+            scheduleNextCheck(after: now)
+            assertInvariants()
+        }
         // The guard has killed this check, so its exit status says nothing about the service.
         if case .killed = phase { return nil }
         guard let failure else {

@@ -61,7 +61,8 @@ extension Flag {
         "--check-interval", .required("TIME"),
         "how long to wait after one health check before starting the next (default 1s). With "
             + "--check-on all, the time counts from the start of the previous check. Until the "
-            + "first pass after a move or a start, extra checks may run in between, but do not count"
+            + "first pass after a move or a start, extra checks may run in between, whose failures "
+            + "do not count"
     )
     package static let checkTimeout = Flag(
         "--check-timeout", .required("TIME"),
