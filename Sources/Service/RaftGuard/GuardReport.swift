@@ -78,6 +78,11 @@ package enum GuardReport: Hashable, Sendable {
     /// This report precedes `checked`, and also comes in a grace period.
     case checkFailed(startedAt: Instant)
 
+    /// A health check that began at this time has passed, so the service worked then.
+    ///
+    /// This report comes for every pass. For the first one in a row, `checked` follows it.
+    case checkPassed(startedAt: Instant)
+
     /// The health check has failed, or has begun to pass.
     case checked(HealthCheckResult)
 
@@ -109,6 +114,7 @@ extension GuardReport: GuardMessage {
         case .lingers(let term, let detail): "lingers \(term) \(encodedWord(detail))"
         case .suspended(let process): "stopped \(process.map { "\($0)" } ?? "none")"
         case .checkFailed(let start): "check-failed \(start.microseconds)"
+        case .checkPassed(let start): "check-passed \(start.microseconds)"
         case .checked(.passing): "passing"
         case .checked(.failing(let count, let failure, let output)):
             "failing \(count) \(encodedWord(failure)) \(encodedWord(output))"
@@ -138,6 +144,7 @@ extension GuardReport: GuardMessage {
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)
         case "check-failed": return words.readInstant().map { .checkFailed(startedAt: $0) }
+        case "check-passed": return words.readInstant().map { .checkPassed(startedAt: $0) }
         case "passing": return .checked(.passing)
         case "repeat-succeeded": return .cleanupRetryEnded(hasSucceeded: true)
         case "repeat-failed": return .cleanupRetryEnded(hasSucceeded: false)

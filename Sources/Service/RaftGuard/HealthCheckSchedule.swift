@@ -57,7 +57,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private var nextRegularStart: Instant
     private var consecutiveFailures: UInt32 = 0
     private var lastCheckStart = Instant.zero
-    private var hasUnreportedFailure = false
+    /// The report that dates the check which has just ended, until `takeReports(of:)` returns it.
+    private var pendingReport: GuardReport?
 
     /// When extra checks may start, or `nil` if none is needed.
     private var extraChecksPeriod: Range<Instant>?
@@ -317,10 +318,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
 
     /// Returns what `raftd` has to hear about the check that has just had this result.
     mutating func takeReports(of result: HealthCheckResult?) -> [GuardAction] {
-        defer { hasUnreportedFailure = false }
-        let failure =
-            hasUnreportedFailure ? GuardReport.checkFailed(startedAt: lastCheckStart) : nil
-        return [failure, result.map(GuardReport.checked)].compactMap { $0.map(GuardAction.report) }
+        [pendingReport.take(), result.map(GuardReport.checked)]
+            .compactMap { $0.map(GuardAction.report) }
     }
 
     /// Counts a failed check, and returns the result to report to `raftd`, if any.
@@ -331,7 +330,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         -> HealthCheckResult?
     {
         guard !isDisabled, !isExtraCheck else { return nil }
-        hasUnreportedFailure = !isOutdated
+        if !isOutdated { pendingReport = .checkFailed(startedAt: lastCheckStart) }
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
         // Under `--check-on all`, nothing is starting, so clients feel even these failures.
@@ -343,7 +342,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         if isInGrace, !isPassing { return nil }
         if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {
             excusedFailures += 1
-            hasUnreportedFailure = false
+            pendingReport = nil
             return nil
         }
         isPassing = false
@@ -362,6 +361,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
         // `raftd` must not take a check from before the move for the pass that it awaits.
         if let period = extraChecksPeriod, lastCheckStart < period.lowerBound { return nil }
         extraChecksPeriod = nil
+        pendingReport = .checkPassed(startedAt: lastCheckStart)
         let wasPassing = isPassing
         isPassing = true
         return wasPassing ? nil : .passing

@@ -141,7 +141,8 @@ struct LeaseWatchdog: Hashable, Sendable {
                 leaseUntil: lease, limit: now + GuardPlan.cleanupTimeout + Self.deadlineTolerance)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.suspended, _),
             (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _),
-            (.workMayRemain, _), (.systemd, _), (.mainProcessEnded, _), (.checkFailed, _):
+            (.workMayRemain, _), (.systemd, _), (.mainProcessEnded, _), (.checkFailed, _),
+            (.checkPassed, _):
             break
         }
     }

@@ -29,9 +29,7 @@ import Testing
         }
         #expect([1, 2, 3].map(delay) == [.zero, .seconds(10), .seconds(20)])
         let start = Instant.zero + .seconds(300)
-        for seconds in [0, 60] {
-            history.recordRunning(since: start, isHealthy: true, at: start + .seconds(seconds))
-        }
+        for seconds in [0, 60] { history.recordSeenWorking(at: start + .seconds(seconds)) }
         #expect([4, 5].map(delay) == [.zero, .seconds(10)])
         #expect(history.backoffEnd == .zero)
     }

@@ -68,7 +68,7 @@ struct PreferredMachineTests {
             --on-exit exit          down 17 s     8 x     back at 518 s
         it stays broken, and the second choice boots after 6 minutes
             command                 down 16 s     7 x     not back
-            --on-exit exit          down 25 s     11 x    not back
+            --on-exit exit          down 24 s     11 x    not back
         it fails on all machines for 10 minutes
             address                 down 600 s    1 x     back at 600 s
             unit, Restart=          down 607 s    1 x     back at 607 s
@@ -79,7 +79,7 @@ struct PreferredMachineTests {
             --on-exit exit          down 2 s      150 x   back at 1522 s
         it crashes 45 s after each start on all machines, for 25 minutes
             command                 down 0 s      34 x    back at 1481 s
-            --on-exit exit          down 0 s      37 x    back at 1482 s
+            --on-exit exit          down 0 s      37 x    back at 1481 s
         """
 
     @Test("each story has the outages of the table", .long)

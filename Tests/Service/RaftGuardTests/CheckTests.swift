@@ -27,7 +27,7 @@ struct CheckTests {
     }
 
     @Test(
-        "the health check runs at each interval, and a repeated pass is not reported again"
+        "the health check runs at each interval, and a repeated pass is no new result"
     )
     func passing() {
         var rig = started()

@@ -60,6 +60,22 @@ import Testing
         }
     }
 
+    /// When each check began whose pass the guard has reported.
+    private var passes: [UInt64] {
+        rig.timeline.compactMap { deed in
+            guard case .report(.checkPassed(let start)) = deed.action else { return nil }
+            return start.microseconds / 1_000
+        }
+    }
+
+    @Test("raftd learns when each passed check began, whether it was an extra or a regular one")
+    mutating func everyPass() {
+        startUnit(interval: 30)
+        runChecks(.pass, until: 61_000)
+        runChecks(.fail, until: 91_000)
+        #expect(passes == [0, 30_000, 60_000])
+    }
+
     @Test("a server that needs a second to bind the address passes then, and nothing counts before")
     mutating func slowBind() {
         startSpare()
@@ -86,7 +102,7 @@ import Testing
         rig.advance(to: 100)
         takeAddress()
         runChecks(.pass, until: 1_000)
-        #expect(starts == [0, 100] && reports == ["100: pass"])
+        #expect(starts == [0, 100] && reports == ["100: pass"] && passes == [100])
     }
 
     @Test("a machine that has given up the address goes back to its regular checks")

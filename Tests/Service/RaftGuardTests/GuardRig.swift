@@ -32,12 +32,17 @@ struct GuardRig {
 
     /// Feeds an input to the guard and returns the immediate actions.
     ///
-    /// The report that dates a failed check is only in the `timeline`.
+    /// The reports that date a check are only in the `timeline`.
     @discardableResult
     mutating func handle(_ input: GuardInput) -> [GuardAction] {
         let actions = subject.handle(input, at: instant(now))
         timeline += actions.map { TimedAction(at: now, action: $0) }
-        return actions.filter { if case .report(.checkFailed) = $0 { false } else { true } }
+        return actions.filter {
+            switch $0 {
+            case .report(.checkFailed), .report(.checkPassed): false
+            default: true
+            }
+        }
     }
 
     /// Sends an order from `raftd` to the guard, and returns the immediate actions.

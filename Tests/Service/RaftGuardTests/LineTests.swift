@@ -43,7 +43,7 @@ struct LineTests {
                     unit: .init(
                         name: "a.service", event: "has stopped", isPlainExit: false, isClean: true))
             ),
-            .checked(.passing),
+            .checkPassed(startedAt: instant(100)), .checked(.passing),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
             .checked(.failing(inARow: 1, .tookTooLong)),
             .checked(.failing(inARow: 1, .ended(.status(22)), output: "curl: (22)\n503")),

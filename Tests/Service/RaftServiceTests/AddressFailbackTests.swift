@@ -42,6 +42,7 @@ struct AddressFailbackTests {
         var rig = leader()
         let delays = [1, 1, 1, 1, 1, 61, 1].map { seconds in
             rig.leadOn(for: .seconds(seconds))
+            rig.passCheck()
             rig.failCheck()
             let delay = rig.secondsOfDelay
             rig.finishHandOver()
@@ -91,6 +92,7 @@ struct AddressFailbackTests {
         for seconds in [3, 61] {
             rig.takeAddress()
             rig.leadOn(for: .seconds(seconds))
+            rig.passCheck()
             _ = rig.ask(.transfer(to: nil))
             rig.finishHandOver()
             let isReported = rig.state()?.command?.health.hasFailedAsLeader
@@ -104,7 +106,10 @@ extension Rig {
 
     fileprivate var secondsOfDelay: Int { Int((remainingFailbackDelay / .seconds(1)).rounded(.up)) }
 
-    fileprivate mutating func passCheck() { take(.guardReport(.checked(.passing))) }
+    fileprivate mutating func passCheck() {
+        take(.guardReport(.checkPassed(startedAt: now)))
+        take(.guardReport(.checked(.passing)))
+    }
 
     fileprivate mutating func failCheck() {
         for count in UInt32(1)...3 {

@@ -43,6 +43,7 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         if work.isRunning(at: now) || termOfFinishedWork(node) != nil {
             enterState(.running, at: now)
             history.recordRunning(since: stateStartTime, isHealthy: true, at: now)
+            history.recordSeenWorking(at: now)
         } else if report.state != .backingOff {
             if report.state == .running { recordEnd(as: .stopped, in: node.durable.term, at: now) }
             enterState(work.state == .ended ? .idle : .stopping, at: now)

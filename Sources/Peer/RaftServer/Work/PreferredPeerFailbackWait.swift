@@ -65,11 +65,14 @@ package struct PreferredPeerFailbackWait: Hashable, Sendable {
         recordBadLinks(in: peer.lastTermWithBadLinks, at: now)
     }
 
-    /// Records that the service works here, and must be called in every step while it does.
-    mutating func recordHealthyRun(at now: Instant) {
-        let since = workingSince ?? now
+    /// Records until when the service is known to have worked here.
+    ///
+    /// Call this in every step while the service works. With a health check, the healthy minute
+    /// thus begins with one pass, and ends with another.
+    mutating func recordHealthyRun(until time: Instant) {
+        let since = workingSince ?? time
         workingSince = since
-        guard now - since >= RunHistory.healthyRunLength else { return }
+        guard time - since >= RunHistory.healthyRunLength else { return }
         forgetTrouble()
         forgivesNextFailure = true
     }

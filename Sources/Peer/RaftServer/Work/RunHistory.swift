@@ -110,6 +110,11 @@ extension RunHistory {
         package var wasStopping = false
         /// Whether the service has a health check, and has never passed it in this run.
         package var hasNeverPassedCheck = false
+        /// When the run was last seen to work, if its health check has ended it.
+        ///
+        /// Any other run counts as healthy until its end. A worker that exits every four minutes,
+        /// and is checked every five, would otherwise be in a crash loop.
+        package var healthyUntil: Instant?
 
         package init(in term: Term, since start: Instant) {
             self.term = term
@@ -130,7 +135,7 @@ extension RunHistory {
         // A run that has never passed its health check is not healthy, however long it lasted.
         // A standby is exempt from that rule.
         if !run.hasNeverPassedCheck || wasLastRunStandby {
-            resetIfHealthy(afterRunOf: uptime(since: run.start, at: now))
+            resetIfHealthy(afterRunOf: uptime(since: run.start, at: run.healthyUntil ?? now))
         }
         updateStreak(after: outcome, lasting: now - run.start)
         lastUnitCrash = nil
@@ -197,7 +202,14 @@ extension RunHistory {
     package mutating func recordRunning(since start: Instant, isHealthy: Bool, at now: Instant) {
         let isOnProbation = consecutiveFailures(runningSince: start, at: now) != nil
         healthTracker.handle(.running(isHealthy: isHealthy && !isOnProbation), at: now)
-        if isHealthy { failback.recordHealthyRun(at: now) }
+    }
+
+    /// Advances the failback's healthy minute to the time when the run was last seen to work.
+    ///
+    /// Call this in every step in which the run is healthy.
+    package mutating func recordSeenWorking(at time: Instant) {
+        // A pass from before a unit's crash must not begin the next minute.
+        if time >= lastUnitCrash ?? time { failback.recordHealthyRun(until: time) }
     }
 
     /// Records that a unit of the current run is not active.

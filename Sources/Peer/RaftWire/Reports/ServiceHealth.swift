@@ -46,6 +46,12 @@ package struct ServiceHealth: Hashable, Sendable {
     /// Whether the current run has shown that the service works here.
     package var isProven = false
 
+    /// How long ago the proven run was last seen to work, sent in whole milliseconds.
+    ///
+    /// It is `nil` if the run counts as working right now: without a health check, while a pause has
+    /// turned the check off, and in a report of release 0.9.3 or earlier.
+    package var timeSinceSeenWorking: Duration?
+
     /// The last failure on this peer, or `nil` if there was none or a later run has disproved it.
     package var failure: Fitness.ServiceFailure?
 
@@ -119,6 +125,7 @@ extension ServiceHealth: WireObject {
         readiness = fitness.readiness
         failure = fitness.failure
         isProven = try fields.flagIfPresent("proven")
+        timeSinceSeenWorking = try fields.millisecondsIfPresent("seen")
         hasFailedTrial = try fields.flagIfPresent("failedTrial")
         hasFailedAsLeader = try fields.flagIfPresent("failedAsLeader")
         failedRuns = try fields.numberIfPresent("failedRuns") ?? 0
@@ -132,6 +139,7 @@ extension ServiceHealth: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try Fitness(readiness, failure: failure).write(to: &fields)
         fields.writeIfSet(isProven, "proven")
+        try fields.writeIfPresent(timeSinceSeenWorking, "seen")
         fields.writeIfSet(hasFailedTrial, "failedTrial")
         fields.writeIfSet(hasFailedAsLeader, "failedAsLeader")
         if failedRuns > 0 { try fields.write(failedRuns, "failedRuns") }

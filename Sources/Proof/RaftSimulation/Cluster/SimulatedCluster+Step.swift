@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 internal import RaftSafetyChecker
@@ -62,9 +63,9 @@ extension SimulatedCluster {
         }
         var stepGenerator = generators.steps
         let effect = peers[index].loop.nextEffect(at: localTime(of: index), using: &stepGenerator)
-        // The confirmation of a disk write does not count as a step, so the generator is not
-        // advanced for it.
-        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isWriteConfirmation) {
+        // The confirmation of a disk write or of a passed check does not count as a step, so the
+        // generator is not advanced for it.
+        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
             generators.steps = stepGenerator
             statistics[.steps] += 1
             if inputs.count > 1 { statistics[.batches] += 1 }
@@ -280,8 +281,11 @@ extension SimulatedCluster {
 }
 
 extension ServiceInput {
-    fileprivate var isWriteConfirmation: Bool {
-        if case .peer(.event(.persisted)) = self { true } else { false }
+    fileprivate var isConfirmation: Bool {
+        switch self {
+        case .peer(.event(.persisted)), .guardReport(.checkPassed): true
+        default: false
+        }
     }
 
     /// Whether this input is part of a reload of the daemon's files, but brings no new cluster

@@ -252,7 +252,7 @@ extension GuardTasks {
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
             .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed,
-            .workMayRemain, .systemd, .mainProcessEnded, .checkFailed:
+            .workMayRemain, .systemd, .mainProcessEnded, .checkFailed, .checkPassed:
             return report
         }
     }

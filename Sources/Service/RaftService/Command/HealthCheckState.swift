@@ -7,7 +7,8 @@ internal import RaftWire
 ///
 /// It answers two questions, each in an extension below: what counts for a decision, and what the
 /// service's clients see. The guard has its own `HealthCheckSchedule`, because it must act even
-/// while `raftd` hangs. It says which failures count, and reports only the first pass in a row.
+/// while `raftd` hangs. It says which failures count. Only the first pass in a row is a result,
+/// and the later ones just move `lastSeenWorking(at:)` forward.
 ///
 /// Suppose that only the address moves (`--check-on all`), and that the operator pauses peer 1 and
 /// stops nginx there. With the default settings:
@@ -36,6 +37,8 @@ struct HealthCheckState: Hashable, Sendable {
 
         var condition = Condition.unknown
         var pass = Pass.never
+        /// When the last passed check began, or when a later pause ended.
+        var lastSeenWorking: Instant?
         var hasReachedLimit = false
         var wasPassingWhenTurnedOff = false
         /// The failures in a row, even in a grace period, or `nil` while the run is starting up.
@@ -117,6 +120,11 @@ extension HealthCheckState {
         run.failuresSinceUp? += 1
     }
 
+    mutating func recordPass(startedAt start: Instant) {
+        guard !isOff else { return }
+        run.lastSeenWorking = max(start, run.lastSeenWorking ?? start)
+    }
+
     private mutating func updateFailureSeries(with result: HealthCheckResult, at now: Instant) {
         if result == .passing {
             endFailureSeries(at: now)
@@ -159,6 +167,7 @@ extension HealthCheckState {
     mutating func setPaused(_ isPaused: Bool, at now: Instant) {
         assert(isPaused != self.isPaused, "the guard repeats a pass only after a change")
         let wasPassing = condition.isPassing
+        run.lastSeenWorking = lastSeenWorking(at: now)
         self.isPaused = isPaused
         requireNewPass(at: now)
         run.wasPassingWhenTurnedOff = isOff && wasPassing
@@ -217,6 +226,22 @@ extension HealthCheckState {
     var allowsProof: Bool { plan == nil || condition.isPassing || run.wasPassingWhenTurnedOff }
     var hasRunNeverPassed: Bool { plan != nil && run.pass == .never }
     var hasRunReachedLimit: Bool { run.hasReachedLimit }
+
+    /// Returns until when the current run is known to have worked, or `nil` if it has yet to pass.
+    ///
+    /// Suppose that the check runs every 60 s, and that a service passes it at its start and hangs
+    /// after 10 s. The `condition` is `passing` for a minute, but the run was last seen to work in
+    /// its first second. Three decisions must not take the rest of that minute for health:
+    ///
+    /// - whether a preferred peer has had its healthy minute (`PreferredPeerFailbackWait`);
+    /// - whether a run that its check has ended was long enough to end a crash loop (`RunHistory`);
+    /// - whether the service has outlasted `raftctl drain --monitor` (`ServiceMove`).
+    ///
+    /// Without a check, or while a pause has turned it off, elapsed time is all that there is.
+    func lastSeenWorking(at now: Instant) -> Instant? {
+        guard plan != nil else { return now }
+        return run.lastSeenWorking.map { isOff ? now : $0 }
+    }
 }
 
 // What the service's clients see, for the reports, the metrics and the history.

@@ -65,6 +65,9 @@ extension LeaderCommand {
         case .running, .failingCheck:
             let isHealthy = check.allowsProof && run.problem == nil
             history.recordRunning(since: run.startOrderTime, isHealthy: isHealthy, at: now)
+            if isHealthy, let time = check.lastSeenWorking(at: now) {
+                history.recordSeenWorking(at: time)
+            }
         case .starting: history.recordInactiveUnit(isPaused: isPaused, at: now)
         case .idle, .stopping, .backingOff, .cannotStart: break
         }

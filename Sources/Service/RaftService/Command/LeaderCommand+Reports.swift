@@ -53,6 +53,9 @@ extension LeaderCommand {
             step.log(.processCannotBeKilled(settings.name, process, reason))
         case .checkFailed(let start):
             if check.isCheckingMachine || isRunning { check.recordFailure(startedAt: start) }
+        case .checkPassed(let start):
+            // Under `--check-on all`, the checks of a spare say nothing about a later run.
+            if isRunning { check.recordPass(startedAt: start) }
         case .checked(let result) where settings.checkScope == .all:
             handleMachineCheckResult(result, &step)
         case .checked(let result): handleRunCheckResult(result, &step)

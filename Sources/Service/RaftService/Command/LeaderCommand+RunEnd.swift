@@ -53,8 +53,10 @@ extension LeaderCommand {
         if outcome.counts(as: .interruption) { interruptions.recordInterruption(of: run) }
 
         let policy = exitPolicy(after: outcome)
+        var summary = summary(of: run)
+        if end.reason == .check { summary.healthyUntil = check.lastSeenWorking(at: step.now) }
         let hasBackoff = history.recordEnd(
-            of: summary(of: run), as: outcome, handsOver: policy == .resign, at: step.now)
+            of: summary, as: outcome, handsOver: policy == .resign, at: step.now)
         guard hasBackoff else {
             finishRunWithoutBackoff(end, &step)
             return nil

@@ -93,6 +93,9 @@ extension LeaderCommand {
     ) -> ServiceHealth {
         var health = peer.addingRecentRuns(to: health(on: peer, at: now))
         if isStuck { health.blocker = .stuck }
+        if health.isProven, let time = check.lastSeenWorking(at: now), time < now {
+            health.timeSinceSeenWorking = now - time
+        }
         // Only a run here clears the flag, so without a failback the warning would stay for ever.
         if !peer.awaitsFailback { health.hasFailedAsLeader = false }
         // A failure also shows while it decides nothing: during a pause, or without a guard.

@@ -57,6 +57,8 @@ package struct MoveNarrator {
             return isStarting ? view.setup.starting(on: name) : nil
         case .monitoring where leader.command?.state == .failingCheck:
             return "the health check is failing on \(name)"
+        case .monitoring(leader.id) where move.isAwaitingCheck:
+            return "waiting for the next health check to pass on \(name)"
         case .monitoring(leader.id) where view.provenLeader != nil:
             let state = view.setup == .address ? view.setup.isOn : "\(subject) is proven on"
             return move.monitoringTime.map {

@@ -31,7 +31,7 @@ extension ServiceMove {
 
     private var hasFailedSinceProof: Bool { proof.map { failedRuns.count > $0.failures } ?? false }
 
-    /// Watches the proven service on `host` until the time of `--monitor` is over.
+    /// Watches the proven service on `host` until it is seen to outlast the time of `--monitor`.
     mutating func monitor(_ host: NodeID, _ view: ClusterView, at now: Instant) -> Decision {
         if hasFailedSinceProof { return giveUp(.failed) }
         // If `host` is lost, the drained peer may be the only one that could lead.
@@ -42,14 +42,40 @@ extension ServiceMove {
         guard now >= phaseStart + (monitoringTime ?? .zero) else {
             return keepService(on: host, view, at: now)
         }
-        if view.provenLeader == host { return finish(.proven) }
-        // The guard decides a failing check within its own limits, however long those are.
         let report = view.report(of: host)
+        if view.provenLeader == host, let report {
+            return hasOutlastedWatch(report) ? finish(.proven) : awaitCheck(on: host, view, at: now)
+        }
+        // The guard decides a failing check within its own limits, however long those are.
         let isUndecided =
             [.failingCheck, .stopping].contains(report?.command?.state)
             && report?.isPaused == false && report?.command?.health.blocker != .stuck
         let mayWait = isUndecided || proofDeadline.allowsWaiting(after: view, at: now)
         return mayWait ? keepService(on: host, view, at: now) : giveUp(.timedOut)
+    }
+
+    /// Returns whether a proven run was seen to work at the end of `--monitor`, or after it.
+    private func hasOutlastedWatch(_ host: StateReport) -> Bool {
+        guard let monitoringTime else { return true }
+        guard let age = host.command?.health.timeSinceSeenWorking else {
+            // A shortened reply may just have left out what the earlier ones said.
+            return !(host.isShortened && isAwaitingCheck)
+        }
+        return previousStepTime - age >= phaseStart + monitoringTime
+    }
+
+    /// Waits for the next health check, which the guard runs within one interval.
+    ///
+    /// The service has met `--timeout`, so neither that option nor the interval may undo the drain
+    /// now. The usual deadline begins again for a run that stops being proven without a failure, as
+    /// a periodic worker does between two periods.
+    private mutating func awaitCheck(on host: NodeID, _ view: ClusterView, at now: Instant)
+        -> Decision
+    {
+        isAwaitingCheck = true
+        let usualTimeouts = Timeouts(handOver: timeouts.handOver, isExplicit: false)
+        proofDeadline = ProofDeadline(usualTimeouts, from: now)
+        return keepService(on: host, view, at: now)
     }
 
     /// Waits, and meanwhile keeps asking `host` not to hand over to a preferred peer.

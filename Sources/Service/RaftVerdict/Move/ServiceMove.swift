@@ -126,6 +126,12 @@ package struct ServiceMove: Sendable {
     var nextStayRequest = Instant.zero
     private var firstSuccessorTerm: Term?
 
+    /// Whether the time of `--monitor` is over, and the move waits for a health check to pass.
+    var isAwaitingCheck = false
+
+    /// When the previous step was taken, which is before any peer made a report of the current view.
+    private(set) var previousStepTime: Instant
+
     /// When a view last had an agreed leader.
     private(set) var lastAgreement: Instant
 
@@ -149,6 +155,7 @@ package struct ServiceMove: Sendable {
         self.pauses = pauses
         drains = DrainTracker(of: goal.peersToDrain, alreadyDrained: alreadyDrained)
         ownDrains = alreadyDrained
+        previousStepTime = now
         lastAgreement = now
         lastContact = now
         phaseStart = now
@@ -175,6 +182,7 @@ package struct ServiceMove: Sendable {
 
     /// Returns what to do next, given a view that was fetched after the previous action.
     package mutating func step(_ view: ClusterView, at now: Instant) -> Action {
+        defer { previousStepTime = now }
         if phase == .checking { tally = FailureTally() }
         tally.record(view, at: now)
         drains.record(view)

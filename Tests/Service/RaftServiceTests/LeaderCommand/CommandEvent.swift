@@ -114,7 +114,8 @@ extension CommandEvent {
     static let activate = report(.activating(Term(5)))
     static let suspend = report(.suspended(process: 813))
     static let cannotKill = report(.cannotEnd(process: 815, errno: 5))
-    static let pass = report(.checked(.passing))
+    static let pass = all(passAgain, report(.checked(.passing)))
+    static let passAgain = Self { $0.play([report(.checkPassed(startedAt: $0.now))]) }
     static let silence = report(.systemd(isSilent: true))
     static let addAddress = report(.address(isHeld: true))
     static let removeAddress = report(.address(isHeld: false))
