@@ -5,6 +5,7 @@ struct PreferredMachineStory: Sendable {
     let title: String
     var priorities = [2, 1, 1]
     var startPeriod = Duration.seconds(10)
+    var checkInterval = Duration.seconds(1)
 
     /// The setups that are tried with a service that starts in 2 s.
     var quick: [ServiceSetup] = [.address, .unit, .command]
@@ -14,7 +15,7 @@ struct PreferredMachineStory: Sendable {
 
     let events: @Sendable (inout WatchedCluster) -> Void
 
-    static let all = ordinary + withBrokenSpares + withLongWaits + withSharedCause
+    static let all = ordinary + withBrokenSpares + withLongWaits + withSharedCause + withRareChecks
 }
 
 extension PreferredMachineStory {
@@ -134,6 +135,46 @@ extension PreferredMachineStory {
             $0.watch(minutes: 18)
         },
         crashes(after: 10), crashes(after: 45),
+    ]
+
+    private static let withRareChecks = [
+        Self(
+            title: "it hangs 10 s after each start, checked every 60 s, for an hour",
+            checkInterval: .seconds(60), quick: [.address, .unit, .command, .commandWithOnExitExit]
+        ) {
+            $0.setDefect(.hangs(after: .seconds(10)), on: 0)
+            $0.watch(minutes: 60)
+        },
+        Self(
+            title: "it hangs 10 s after each start, checked every 300 s, for two hours",
+            checkInterval: .seconds(300), quick: [.command]
+        ) {
+            $0.setDefect(.hangs(after: .seconds(10)), on: 0)
+            $0.watch(minutes: 120)
+        },
+        Self(
+            title: "one crash, checked every 300 s", checkInterval: .seconds(300),
+            quick: [.unit, .command, .commandWithOnExitExit]
+        ) {
+            $0.crashOnce()
+            $0.watch(minutes: 5)
+        },
+        Self(
+            title: "it crashes 4 minutes after each start, checked every 300 s, for an hour",
+            checkInterval: .seconds(300), quick: [.command, .commandWithOnExitRestart]
+        ) {
+            $0.setDefect(.exits(status: 1, after: .seconds(240), passesCheck: true), on: 0)
+            $0.watch(minutes: 60)
+        },
+        Self(
+            title: "it cannot start five times, and then the spare hangs, checked every 60 s",
+            priorities: [2, 1, 0], checkInterval: .seconds(60), quick: [.commandWithOnExitRestart]
+        ) { cluster in
+            // Under `--on-exit restart`, only a failed start moves the service.
+            for _ in 1...5 { cluster.loseProgramUntilServiceMoves() }
+            cluster.setDefect(.hangs(after: .seconds(10)), on: 1)
+            cluster.watch(minutes: 20)
+        },
     ]
 
     private static func crashes(after seconds: Int) -> Self {

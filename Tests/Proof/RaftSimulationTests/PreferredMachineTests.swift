@@ -1,3 +1,4 @@
+import RaftGuard
 import Testing
 
 @testable import RaftSimulation
@@ -80,6 +81,22 @@ struct PreferredMachineTests {
         it crashes 45 s after each start on all machines, for 25 minutes
             command                 down 0 s      34 x    back at 1481 s
             --on-exit exit          down 0 s      37 x    back at 1481 s
+        it hangs 10 s after each start, checked every 60 s, for an hour
+            address                 down 898 s    11 x    not back
+            unit, Restart=          down 1044 s   11 x    not back
+            command                 down 1044 s   11 x    not back
+            --on-exit exit          down 1044 s   11 x    not back
+        it hangs 10 s after each start, checked every 300 s, for two hours
+            command                 down 5304 s   11 x    not back
+        one crash, checked every 300 s
+            unit, Restart=          down 4 s      2 x     back at 32 s
+            command                 down 4 s      2 x     back at 32 s
+            --on-exit exit          down 4 s      2 x     back at 33 s
+        it crashes 4 minutes after each start, checked every 300 s, for an hour
+            command                 down 12 s     11 x    not back
+            --on-exit restart       down 1 s      14 x    back at 3361 s
+        it cannot start five times, and then the spare hangs, checked every 60 s
+            --on-exit restart       down 387 s    12 x    back at 606 s
         """
 
     @Test("each story has the outages of the table", .long)
@@ -102,7 +119,9 @@ struct PreferredMachineTests {
         var cluster = WatchedCluster(
             setup, priorities: story.priorities,
             startDuration: isSlow ? .seconds(120) : .seconds(2),
-            startPeriod: isSlow ? .seconds(180) : story.startPeriod)
+            check: HealthCheckPlan(
+                interval: story.checkInterval,
+                startupGrace: isSlow ? .seconds(180) : story.startPeriod))
         story.events(&cluster)
         #expect(cluster.violations == [], "\(story.title): \(setup)")
         let name = setup.rawValue + (isSlow ? ", slow" : "")

@@ -15,6 +15,7 @@ enum ServiceSetup: String, Sendable {
     case unitWithoutRestart = "unit"
     case command, standby
     case commandWithOnExitExit = "--on-exit exit"
+    case commandWithOnExitRestart = "--on-exit restart"
 
     /// Returns the settings of a calm cluster with one peer for each of the priorities.
     ///
@@ -36,15 +37,24 @@ enum ServiceSetup: String, Sendable {
         return settings
     }
 
+    private var exitPolicy: ExitPolicy {
+        switch self {
+        case .commandWithOnExitExit: .exit
+        case .commandWithOnExitRestart: .restart
+        case .address, .addressCheckedOnLeader, .unit, .unitWithoutRestart, .command, .standby:
+            .resign
+        }
+    }
+
     private func command(check: HealthCheckPlan) -> CommandSettings {
         let service: GuardPlan.ServiceKind =
             switch self {
             case .address, .addressCheckedOnLeader: .nothing
             case .unit, .unitWithoutRestart: .units
-            case .command, .standby, .commandWithOnExitExit: .command
+            case .command, .standby, .commandWithOnExitExit, .commandWithOnExitRestart: .command
             }
         var command = CommandSettings(
-            name: "app", exitPolicy: self == .commandWithOnExitExit ? .exit : .resign,
+            name: "app", exitPolicy: exitPolicy,
             plan: GuardPlan(check: check, service: service, holdsAddress: service == .nothing),
             isStandby: self == .standby)
         if self == .address { command.checkScope = .all }

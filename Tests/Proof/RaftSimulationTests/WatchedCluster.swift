@@ -19,16 +19,16 @@ struct WatchedCluster {
     var violations: [Violation] { run.cluster.violations }
 
     /// `startDuration` is how long the service needs until it passes its check.
-    init(_ setup: ServiceSetup, priorities: [Int], startDuration: Duration, startPeriod: Duration) {
-        var settings = setup.settings(
-            priorities: priorities, check: HealthCheckPlan(startupGrace: startPeriod))
+    init(_ setup: ServiceSetup, priorities: [Int], startDuration: Duration, check: HealthCheckPlan)
+    {
+        var settings = setup.settings(priorities: priorities, check: check)
         settings.hasSkewedClocks = false
         self.setup = setup
         self.startDuration = startDuration
         run = SimulatedOperator(settings)
         run.startWithoutFaults()
         _ = run.awaitFailback(to: 0)
-        run.cluster.run(for: .seconds(70))
+        run.cluster.run(for: .seconds(69) + check.interval)
         client = ServiceClient(from: run.now)
         repairAll()
     }
@@ -58,6 +58,15 @@ struct WatchedCluster {
     mutating func crashOnce() {
         breakService(on: 0)
         watch(for: .seconds(60)) { $0.leader != 0 }
+        repair(0)
+    }
+
+    /// Waits for the service on the preferred machine, and takes its program away until it has moved.
+    mutating func loseProgramUntilServiceMoves() {
+        watch(for: .seconds(120)) { $0.servingMachine == 0 }
+        setDefect(.lacksProgram, on: 0)
+        watch(for: .seconds(60)) { $0.leader != 0 }
+        watch(seconds: 5)
         repair(0)
     }
 

@@ -9,7 +9,7 @@ extension SimulatedCluster {
         let failuresInEight = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
         let fault: ShellFault? =
             if defectFailsCheck(at: index) {
-                peers[index].defect == .hangsCheck ? .hanging : .failure
+                peers[index].defect?.blocksCheck == true ? .hanging : .failure
             } else {
                 randomFault(
                     if: failuresInEight > 0

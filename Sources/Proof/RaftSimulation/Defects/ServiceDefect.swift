@@ -9,11 +9,22 @@ enum ServiceDefect: Hashable {
     /// The service exits by itself, and may pass its health check until then.
     case exits(status: UInt32, after: Duration, passesCheck: Bool)
 
+    /// The service works for this long after each start, and then answers no health check.
+    case hangs(after: Duration)
+
     /// The service works, but fails its health check for this long after each start.
     case warmsUp(Duration)
 
     /// The service works, but its unit takes this long to become active, as with `Type=notify`.
     case activatesSlowly(Duration)
+
+    /// Whether a health check that this defect fails runs into its timeout.
+    var blocksCheck: Bool {
+        switch self {
+        case .hangsCheck, .hangs: true
+        case .lacksProgram, .failsCheck, .exits, .warmsUp, .activatesSlowly: false
+        }
+    }
 }
 
 /// The settings `Restart=` and `RestartSec=` of the service's systemd unit.
@@ -39,6 +50,7 @@ extension Settings {
         let parts = [
             "--on-exit \(command.exitPolicy)",
             command.plan.check.map { "--check-grace \($0.startupGrace.milliseconds)ms" },
+            command.plan.check.map { "--check-interval \($0.interval.milliseconds)ms" },
             checksMachines ? "--check-on all" : nil, isStandby ? "--standby" : nil,
             preempts ? "preempt" : nil,
             command.plan.service == .units
@@ -75,7 +87,7 @@ extension Settings {
     func serviceWorks(despite defect: ServiceDefect?) -> Bool {
         switch defect {
         case nil, .warmsUp, .activatesSlowly: true
-        case .lacksProgram, .failsCheck, .hangsCheck: false
+        case .lacksProgram, .failsCheck, .hangsCheck, .hangs: false
         // The manual calls three restarts within a minute a crash loop, whatever the exit status.
         case .exits(let status, let lifetime, let passesCheck):
             isPeriodicExit(status: status, hasPassedCheck: passesCheck)

@@ -79,6 +79,10 @@ extension SimulatedCluster {
         case nil, .activatesSlowly: false
         case .failsCheck, .hangsCheck, .lacksProgram: true
         case .exits(_, _, let passesCheck): !passesCheck
+        case .hangs(let lifetime):
+            serviceHistory.current.map {
+                $0.machine == index && now - $0.start >= lifetime.microseconds
+            } ?? false
         case .warmsUp(let duration):
             serviceHistory.current.map {
                 !$0.hasPassedCheck && now - $0.start < duration.microseconds
@@ -91,7 +95,7 @@ extension SimulatedCluster {
         case .exits(let status, let lifetime, _): scheduleExit(status, after: lifetime, at: index)
         case .lacksProgram:
             scheduleExit(Self.missingProgramStatus, after: .milliseconds(1), at: index)
-        case nil, .failsCheck, .hangsCheck, .warmsUp, .activatesSlowly: break
+        case nil, .failsCheck, .hangsCheck, .hangs, .warmsUp, .activatesSlowly: break
         }
     }
 

@@ -13,7 +13,7 @@ extension SimulatedOperator {
     /// It includes the backoff before the attempt, and the restarts by systemd.
     var longestServiceAttempt: Int64 {
         let plan = cluster.guardPlan
-        let run = max(.seconds(25), (plan.check?.startupGrace ?? .zero) + .seconds(7))
+        let run = max(.seconds(25), (plan.check?.longestStart ?? .zero) + .seconds(1))
         let runs = plan.service == .units ? run * 3 + settings.unitRestart.delay * 2 : run
         return (runs + .seconds(15)).microseconds
     }

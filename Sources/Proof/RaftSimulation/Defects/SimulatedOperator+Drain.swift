@@ -17,7 +17,9 @@ struct DrainScenario {
 
     /// The value of `--monitor`, if it is given.
     let monitoringTime: Duration?
+}
 
+extension DrainScenario {
     init(followers: [Int], using generator: inout SeededGenerator) {
         target = !followers.isEmpty && generator.oneIn(3) ? generator.pick(followers) : nil
         monitoringTime = generator.oneIn(3) ? .seconds(generator.pick([1, 15, 40])) : nil

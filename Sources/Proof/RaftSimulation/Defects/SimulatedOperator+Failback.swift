@@ -13,7 +13,7 @@ extension SimulatedOperator {
     /// A minute, and the time that a service needs to start and to be proven.
     ///
     /// For the other peers, the minute lasts at least as long as the start period.
-    private var healthyMinute: Duration { max(.seconds(70), startPeriod + .seconds(15)) }
+    var healthyMinute: Duration { max(.seconds(70), startPeriod + .seconds(15)) }
 
     private var startPeriod: Duration {
         settings.checksMachines ? .zero : cluster.guardPlan.check?.startupGrace ?? .zero
@@ -61,9 +61,15 @@ extension SimulatedOperator {
         let crash = ServiceDefect.exits(status: 1, after: .milliseconds(10), passesCheck: false)
         let failsCheck =
             settings.checksMachines || cluster.guardPlan.check != nil && generator.oneIn(2)
-        guard hasNoViolations,
-            let delay = measureFailback(to: preferred, after: failsCheck ? .failsCheck : crash)
-        else { return }
+        verifyFailback(to: preferred, after: failsCheck ? .failsCheck : crash, takes: expected)
+    }
+
+    mutating func verifyFailback(
+        to preferred: Int, after defect: ServiceDefect, takes expected: Duration
+    ) {
+        guard hasNoViolations, let delay = measureFailback(to: preferred, after: defect) else {
+            return
+        }
         // With priorities 1, 2 and 3, the service may return by way of the second choice.
         let detours = Set(peers.indices.map(settings.priority)).count { $0 > 0 } - 2
         // A hand-over takes a moment, and a restarted daemon or standby a few seconds.

@@ -151,7 +151,19 @@ package struct Simulation: Hashable, Sendable {
         // These tests come last, because they leave the leader paused.
         run.verifyDrainYieldsToPause()
         run.verifyPauseHoldsDespiteRandomDefect()
-        return run.cluster
+        return run.hasNoViolations ? findUnnoticedHang() ?? run.cluster : run.cluster
+    }
+
+    private func findUnnoticedHang() -> SimulatedCluster? {
+        guard self.settings.peers > 1 else { return nil }
+        var settings = Settings.withRareChecks(peers: self.settings.peers, seed: self.settings.seed)
+        settings.keepsWholeTrace = self.settings.keepsWholeTrace
+        settings.recordsDatagrams = self.settings.recordsDatagrams
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        run.cluster.record(.custom(.trial, settings.serviceDescription))
+        run.verifyHangIsNoHealth()
+        return run.hasNoViolations ? nil : run.cluster
     }
 
     private func findWrongOutageRecord() -> SimulatedCluster? {

@@ -1,0 +1,42 @@
+import RaftGuard
+import RaftService
+import Testing
+
+@testable import RaftSimulation
+
+@Suite("A service that hangs soon after its start, and is rarely checked")
+struct HangTests {
+    private func cluster(_ setup: ServiceSetup, interval: Int) -> SimulatedOperator {
+        let check = HealthCheckPlan(interval: .seconds(interval))
+        var run = SimulatedOperator(setup.settings(priorities: [2, 1, 1], check: check))
+        run.startWithoutFaults()
+        return run
+    }
+
+    @Test(
+        "drain --monitor undoes the deploy of such a version, and no other",
+        arguments: [ServiceSetup.address, .unit, .command, .standby], [false, true])
+    func monitoredDrain(setup: ServiceSetup, hangs: Bool) {
+        var run = cluster(setup, interval: 120)
+        run.verifyMonitoredDrain(ofHangingVersion: hangs)
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
+        "the failback to such a machine slows down", .long,
+        arguments: [
+            (ServiceSetup.addressCheckedOnLeader, 60), (.unit, 60), (.standby, 60), (.command, 300),
+        ])
+    func failback(setup: ServiceSetup, interval: Int) {
+        var run = cluster(setup, interval: interval)
+        run.verifyHangsSlowDownFailback()
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test("under --on-exit restart, such a spare does not keep the service")
+    func spare() {
+        var run = cluster(.commandWithOnExitRestart, interval: 60)
+        run.verifyHangingSpareGivesServiceBack()
+        #expect(run.cluster.violations == [])
+    }
+}
