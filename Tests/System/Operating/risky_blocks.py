@@ -14,8 +14,9 @@ import samples
 RISKY = re.compile(r"(?<![\w-])(keepalived|rm|mv|sed -i|reboot|kubectl scale|(stop|restart|reload|--now) raftd"
                    r"|leave|drain|undrain|pause|recover|vouch|import store|--without)\b")
 
-# These sections delete only an invitation and old metrics, which must happen after a failure too.
-HARMLESS = ("Invite with sudo", "Use node_exporter instead of the server")
+# These sections delete only an invitation and old metrics, which must happen after a failure too, or a line of the
+# demo's cluster.json, which git can restore.
+HARMLESS = ("Invite with sudo", "Use node_exporter instead of the server", "Skip the timeout")
 
 SWITCH = "Replace keepalived in front of HAProxy"
 WAY_BACK = "Go back to keepalived"
