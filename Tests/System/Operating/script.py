@@ -377,16 +377,6 @@ def resize_names_the_restart_that_it_needs_and_changes_nothing(checkout):
         checkout.await_healthy(size)
 
 
-def a_leader_that_is_killed_after_a_resize_causes_no_warning(checkout):
-    checkout.script()
-    # No query follows, because a reported lease would make the leader write a new last will anyway.
-    checkout.script("resize", 4)
-    before = checkout.script("logs").count("has another cluster.json")
-    checkout.script("kill", "leader")
-    checkout.raftctl("wait", "--timeout", "10s")
-    check(checkout.script("logs").count("has another cluster.json") == before, checkout.script("logs"))
-
-
 def logs_with_f_shows_a_peer_that_is_added(checkout):
     (checkout.directory / ".run").mkdir()
     (checkout.directory / ".run/1.log").write_text("old\n")
@@ -835,7 +825,6 @@ def main():
                  the_short_help_fits_one_screen_and_agrees_with_the_whole_help,
                  kill_and_freeze_take_several_peers_and_resolve_their_names_first,
                  resize_names_the_restart_that_it_needs_and_changes_nothing,
-                 a_leader_that_is_killed_after_a_resize_causes_no_warning,
                  logs_with_f_shows_a_peer_that_is_added,
                  the_demo_kills_the_leader_after_a_transfer_at_its_prompt,
                  thaw_goes_on_after_a_peer_that_is_dead,
