@@ -95,6 +95,26 @@ struct FailbackDelayTests {
         #expect(run.cluster.violations == [])
     }
 
+    /// With a cleanup, the guard stops the service 110 ms before the end of the lease.
+    @Test(
+        "the service returns only if a heartbeat renews the lease before the guard's stop",
+        arguments: [(200, false), (300, true)])
+    func shortLease(timeout: Int, returns: Bool) throws {
+        var settings = ServiceSetup.command.settings(priorities: [2, 1, 1])
+        settings.timing = Timing(shortestTimeout: .milliseconds(timeout))
+        settings.command = CommandSettings(
+            name: "app", exitPolicy: .restart, plan: GuardPlan(hasCleanup: true))
+        var run = SimulatedOperator(settings)
+        run.cluster.isFaulty = false
+        run.cluster.run(for: .seconds(5))
+        if run.cluster.leader == 0 { run.cluster.sendQuery(.transfer(to: NodeID(at: 1)), to: 0) }
+        run.cluster.run(for: .seconds(5))
+        try #require(run.cluster.leader != 0)
+        run.verifyHighestPriorityPeerLeads()
+        #expect((run.cluster.leader == 0) == returns)
+        #expect(run.cluster.violations == [])
+    }
+
     /// Returns a cluster whose service has just arrived on the preferred peer 1.
     private func cluster(_ setup: ServiceSetup, check: HealthCheckPlan = HealthCheckPlan())
         -> SimulatedOperator

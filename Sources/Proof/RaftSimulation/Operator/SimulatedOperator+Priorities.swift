@@ -34,7 +34,8 @@ extension SimulatedOperator {
         }
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
-        if mustYieldToHigherPriority(leader) {
+        // If the lease is too short, no follower passes its link check, so the leader stays.
+        if mustYieldToHigherPriority(leader), settings.command == nil || settings.leaseFitsService {
             cluster.reportViolation(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
                     + "\(settings.priority(of: leader))")

@@ -332,6 +332,15 @@ extension Settings {
         return timingFitsLatency && timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 
+    /// Whether a single follower renews the lease before the guard has to stop the service.
+    ///
+    /// If not, `raftctl check` fails and asks for a longer election timeout.
+    var leaseFitsService: Bool {
+        var timing = timing
+        if command != nil { timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd }
+        return timing.fits(roundTrip: .microseconds(longestRoundTrip))
+    }
+
     /// Whether the timing suits the network latency, so that heartbeats arrive in time and a leader
     /// can keep its lease.
     ///
@@ -339,11 +348,7 @@ extension Settings {
     /// before its peer leads. After each lost lease, the standby would have to warm up again, so
     /// the leadership would keep moving.
     var timingFitsLatency: Bool {
-        if isStandby {
-            var timing = timing
-            timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd
-            guard timing.fits(roundTrip: .microseconds(longestRoundTrip)) else { return false }
-        }
+        if isStandby, !leaseFitsService { return false }
         let heard = longestRoundTrip + timing.heartbeatInterval.microseconds * 103 / 100
         return heard * 21 / 20 < timing.electionTimeout.lowerBound.microseconds * 98 / 100
     }
