@@ -151,6 +151,18 @@ def redis_moves_on_request(site):
     return figures
 
 
+def a_spare_that_listens_on_no_port_takes_over(site):
+    """Redis is left like that if `config set bind` fails, because a child that it has just forked holds the port."""
+    written, spare, begin = replicate(site), site.others(site.leader())[0], time.monotonic()
+    spare.type("redis-cli -e config set bind ''")
+    check(spare.enter("redis-cli", "ping").returncode != 0, "the spare's port is closed")
+    site.type_line(site.leader(), f"raftctl transfer --to {spare.name}")
+    figures = keeps(site, written, begin)
+    check(is_primary(spare), "the spare is the primary")
+    replicate(site)
+    return figures
+
+
 def redis_fails_over(site):
     written, leader, begin = replicate(site), site.leader(), time.monotonic()
     site.cut_power(leader)
@@ -282,8 +294,8 @@ def a_person_overrides_the_refusal(site):
 
 
 STEPS = [set_up_redis, a_full_redis_serves_and_keeps_counting, a_deleted_counter_does_not_start_over,
-         redis_moves_on_request, redis_moves_with_min_replicas_to_write, redis_fails_over,
-         redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
+         redis_moves_on_request, redis_moves_with_min_replicas_to_write, a_spare_that_listens_on_no_port_takes_over,
+         redis_fails_over, redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
          redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ import samples
 # A script without a timeout sees a late success.
 HANG = "exec sleep 30"
 FAIL = "exit 1"
-PROMOTION = "redis-cli -e replicaof no one"
+PROMOTION = "redis-cli -s /run/redis/redis.sock -e replicaof no one"
 
 STUB = """\
 #!/bin/sh
