@@ -1,5 +1,6 @@
 import RaftGuard
 import RaftService
+import RaftVerdict
 import Testing
 
 @testable import RaftSimulation
@@ -19,6 +20,20 @@ struct HangTests {
     func monitoredDrain(setup: ServiceSetup, hangs: Bool) {
         var run = cluster(setup, interval: 120)
         run.verifyMonitoredDrain(ofHangingVersion: hangs)
+        #expect(run.cluster.violations == [])
+    }
+
+    @Test(
+        "drain --monitor accepts a worker that exits before its next check, but only with 0",
+        arguments: [ServiceSetup.command, .commandWithOnExitRestart], [0, 1])
+    func monitoredWorker(setup: ServiceSetup, status: UInt32) {
+        var run = cluster(setup, interval: 300)
+        let end = ServiceDefect.exits(
+            status: status, after: .seconds(240), passesCheck: true)
+        run.cluster.setDefect(end, at: 1)
+        let scenario = DrainScenario(
+            timeout: nil, signalDelay: nil, isLossy: false, target: 1, monitoringTime: .seconds(30))
+        #expect(run.runDrain(of: 0, scenario)?.isSuccess == (status == 0))
         #expect(run.cluster.violations == [])
     }
 

@@ -8,14 +8,20 @@ import Testing
 
 @Suite("drain --monitor needs a passed check at the end of its time")
 struct MonitoredCheckTests {
-    /// Returns a move whose watch on peer 2 ends at second 32, and which has just reached that time.
+    /// Returns a move that watches peer 2 from second 2 to second 32.
     ///
     /// The only check so far has passed at second 0.
-    private func endOfWatch(timeout: Duration? = nil) throws -> Stage {
+    private func startOfWatch(timeout: Duration? = nil) throws -> Stage {
         var stage = try Stage.proving(timeout: timeout, monitor: .seconds(30))
         stage.narrator = MoveNarrator()
         stage.prove(on: 2)
+        stage.setAgeOfPass(2)
         stage.expect(.stay(on: peer2), at: 2)
+        return stage
+    }
+
+    private func endOfWatch(timeout: Duration? = nil) throws -> Stage {
+        var stage = try startOfWatch(timeout: timeout)
         stage.setAgeOfPass(32)
         stage.expect(.stay(on: peer2), at: 32)
         return stage
@@ -37,7 +43,48 @@ struct MonitoredCheckTests {
     func lateFailure() throws {
         var stage = try endOfWatch()
         stage.fail(on: 2)
-        stage.expect(.undrain(peer1), at: 180)
+        // This is what a service reports that raftd has stopped for a lost address.
+        stage.change(2) { $0.command?.lastStatus = 0 }
+        stage.expect(.undrain(peer1), at: 33)
+    }
+
+    @Test("after the time, an exit with 0 leaves the decision to the check of the next run")
+    func lateCleanExit() throws {
+        var stage = try endOfWatch()
+        stage.setAgeOfPass(240)
+        stage.expect(.stay(on: peer2), at: 240)
+        stage.exit(with: 0)
+        stage.expect(.wait, at: 240.1)
+        stage.prove(on: 2)
+        stage.setAgeOfPass(2)
+        stage.expect(.end(.proven), at: 242.2)
+    }
+
+    @Test(
+        "after the time, a move undoes the drain unless it follows an exit with 0",
+        arguments: [false, true])
+    func lateMove(hasExited: Bool) throws {
+        var stage = try endOfWatch()
+        if hasExited { stage.exit(with: 0) }
+        stage.start(on: 3)
+        stage.expect(hasExited ? .end(.proven) : .undrain(peer1), at: 240)
+    }
+
+    @Test(
+        "after the time, a crash or a stop by the check undoes the drain",
+        arguments: [(1 as UInt64, false), (0, true)])
+    func lateCrash(status: UInt64, failedCheck: Bool) throws {
+        var stage = try endOfWatch()
+        stage.exit(with: status)
+        stage.change(2) { $0.command?.failedCheck = failedCheck }
+        stage.expect(.undrain(peer1), at: 33)
+    }
+
+    @Test("within the time, even an exit with 0 undoes the drain")
+    func earlyCleanExit() throws {
+        var stage = try startOfWatch()
+        stage.exit(with: 0)
+        stage.expect(.undrain(peer1), at: 31)
     }
 
     @Test("a slow reply does not make an earlier pass look recent")
@@ -49,10 +96,11 @@ struct MonitoredCheckTests {
 
     @Test("a shortened reply does not pass for that of an earlier release")
     func shortenedReply() throws {
-        var stage = try endOfWatch()
+        var stage = try startOfWatch()
         stage.change(2) {
             $0.isShortened = true
             $0.command?.reportedHealth = nil
+            $0.command?.timeInState = .seconds(40)
         }
         stage.expect(.stay(on: peer2), at: 40)
     }
@@ -71,6 +119,16 @@ struct MonitoredCheckTests {
 }
 
 extension Stage {
+    fileprivate mutating func exit(with status: UInt64) {
+        fail(on: 2)
+        change(2) {
+            $0.command?.exits += 1
+            $0.command?.lastStatus = status
+            $0.command?.reportedHealth?.isProven = false
+            $0.command?.reportedHealth?.timeSinceSeenWorking = nil
+        }
+    }
+
     fileprivate mutating func setAgeOfPass(_ seconds: Double) {
         change(2) { $0.command?.reportedHealth?.timeSinceSeenWorking = .seconds(seconds) }
     }

@@ -73,7 +73,7 @@ extension Command {
                 With --monitor, drain keeps watching after the proof, and holds the service on that
                 machine even if another is preferred. A failed run or a change of the leader in that
                 time undoes the drain. The time is added to --timeout. After it, drain waits until
-                the next health check has passed or the run has failed, however long the check's
+                the next health check has passed or the run has ended, however long the check's
                 interval is.
 
                 Ctrl-C and SIGTERM lift an unfinished drain, and move the service back if a run has

@@ -11,6 +11,9 @@ package struct FailedRun: Hashable, Sendable {
 
     /// When the failure was noticed.
     let time: Instant
+
+    /// Whether the service has ended by itself, with status 0.
+    var isCleanExit = false
 }
 
 /// Counts the runs that fail while a move is under way.
@@ -67,8 +70,19 @@ struct FailureTally: Sendable {
         on peer: NodeID, to total: Int, _ report: CommandReport?, at now: Instant
     ) {
         while count(on: peer) < total {
-            failedRuns.append(FailedRun(peer: peer, report: report, time: now))
+            let isCleanExit = report.map { showsCleanExit($0, on: peer) } ?? false
+            failedRuns.append(
+                FailedRun(peer: peer, report: report, time: now, isCleanExit: isCleanExit))
         }
+    }
+
+    /// Returns whether the service has exited with 0 since the peer's previous report.
+    ///
+    /// The status is not enough, because a service also exits with 0 when `raftd` stops it for a
+    /// failing check or a lost address.
+    private func showsCleanExit(_ report: CommandReport, on peer: NodeID) -> Bool {
+        guard let previous = latestReports[peer]?.report.command else { return false }
+        return report.exits > previous.exits && report.lastStatus == 0 && !report.failedCheck
     }
 
     /// Returns the peers to which a failing service could still move, and on which it has not failed.

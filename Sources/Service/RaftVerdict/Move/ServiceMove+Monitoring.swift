@@ -29,11 +29,27 @@ extension ServiceMove {
         return requestDrains(view, at: now) ?? .enter(.monitoring(host))
     }
 
-    private var hasFailedSinceProof: Bool { proof.map { failedRuns.count > $0.failures } ?? false }
+    private var hasFailedSinceProof: Bool {
+        guard let proof else { return false }
+        return !failedRuns.dropFirst(proof.failures).allSatisfy(isCleanExitAfterWatch)
+    }
+
+    /// Returns whether the watched run has outlasted `--monitor`, and has then exited with 0.
+    ///
+    /// A worker that exits every four minutes, and is checked every five, never reaches a regular
+    /// check. If it is restarted on the same peer, the first check of its next run decides. Under
+    /// `--on-exit resign`, no check can follow there, so the exit itself has to do.
+    private func isCleanExitAfterWatch(_ run: FailedRun) -> Bool {
+        guard phase == .monitoring(run.peer), let monitoringTime else { return false }
+        return run.isCleanExit && run.time >= phaseStart + monitoringTime
+    }
 
     /// Watches the proven service on `host` until it is seen to outlast the time of `--monitor`.
     mutating func monitor(_ host: NodeID, _ view: ClusterView, at now: Instant) -> Decision {
         if hasFailedSinceProof { return giveUp(.failed) }
+        if view.isLed(byOtherThan: host), failedRuns.contains(where: isCleanExitAfterWatch) {
+            return finish(.proven)
+        }
         // If `host` is lost, the drained peer may be the only one that could lead.
         if view.isLed(byOtherThan: host) || now >= lastAgreement + Self.leaderLossTimeout {
             return giveUp(.displaced)
@@ -56,10 +72,8 @@ extension ServiceMove {
 
     /// Returns whether a proven run was seen to work at the end of `--monitor`, or after it.
     private func hasOutlastedWatch(_ host: StateReport) -> Bool {
-        guard let monitoringTime else { return true }
-        guard let age = host.command?.health.timeSinceSeenWorking else {
-            // A shortened reply may just have left out what the earlier ones said.
-            return !(host.isShortened && isAwaitingCheck)
+        guard let monitoringTime, let age = host.command?.health.timeSinceSeenWorking else {
+            return true
         }
         return previousStepTime - age >= phaseStart + monitoringTime
     }
