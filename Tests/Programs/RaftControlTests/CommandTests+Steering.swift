@@ -169,9 +169,9 @@ extension CommandTests {
                 peers.transcript("pause"),
                 is: """
                     peer 2 is paused until you run: raftctl resume --config demo.json
-                    If this machine dies or is cut off, or its raftd stops, another one takes \
-                    over and starts the service. To prevent that, drain the others, and undrain \
-                    them afterwards.
+                    If this machine dies, hangs or is cut off, or its raftd stops, another one \
+                    takes over and starts the service. To prevent that, drain the others, and \
+                    undrain them afterwards.
                     """)
             verify(peers.transcript("resume"), is: "peer 2 is no longer paused.")
             verify(

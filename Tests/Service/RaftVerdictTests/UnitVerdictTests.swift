@@ -39,6 +39,29 @@ struct UnitVerdictTests {
                 """))
     }
 
+    enum HeldOutage: CaseIterable { case warmingStandby, missingCommand, lostAddress }
+
+    @Test(
+        "only during a pause, an outage that a hand-over would end advises raftctl resume",
+        arguments: HeldOutage.allCases, [false, true])
+    func outageDuringPause(_ outage: HeldOutage, isPaused: Bool) throws {
+        let verdict = try servingView {
+            $0[0].isPaused = isPaused
+            switch outage {
+            case .warmingStandby: $0[0].warmUp()
+            case .missingCommand: $0[0].command = nil
+            case .lostAddress:
+                $0.changeAll { $0.command?.isAddressOnly = true }
+                $0[0].command?.state = .backingOff
+            }
+        }.verdict
+        let advice = """
+            peer 1 does not hand over while it is paused, so to let another machine take over, \
+            run raftctl resume
+            """
+        #expect(verdict.text(of: verdict.findings[0]).contains(advice) == isPaused)
+    }
+
     @Test("the health verdict says that the service is stopping while the leader stops it")
     func aPlannedStopIsCalledAStop() throws {
         let verdict = try servingView { $0[0].command?.state = .stopping }.verdict

@@ -29,7 +29,7 @@ extension Command {
                 During a pause, the service moves only in these cases:
 
                   - This machine dies or shuts down, or its raftd stops.
-                  - It is cut off from the others, or loses the floating address's network.
+                  - It hangs, is cut off, or loses the floating address's network.
                   - You run raftctl transfer, or drain this machine.
                   - It was drained before the pause, and finds a successor later.
                   - You remove it from the cluster, or make it a witness.
@@ -59,7 +59,7 @@ extension Command {
                 ? "This machine is drained, so it still hands over as soon as another one can take "
                     + "over. To prevent that, undrain it."
                 : nil,
-            "If this machine dies or is cut off, or its raftd stops, another one \(takeover). "
+            "If this machine dies, hangs or is cut off, or its raftd stops, another one \(takeover). "
                 + "To prevent that, drain the others, and undrain them afterwards.",
         ]
         try context.console.write(lines: lines.compactMap(\.self))

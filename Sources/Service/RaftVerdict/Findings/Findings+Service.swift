@@ -11,7 +11,7 @@ extension Finding.Code {
     ) {
         Sentence(
             "\($0.names) \($0.have) no \($0.missingOption), so \($0.setup == .address ? "the address is" : "the service runs") nowhere",
-            remedy: $0.giveSameOption)
+            remedy: $0.addingResumeAdvice(to: $0.giveSameOption))
     }
 
     /// A follower that may lead has no service configured, although other peers do.
@@ -42,7 +42,7 @@ extension Finding.Code {
     ) {
         Sentence(
             "the service does not work yet, because its standby on \($0.names) is warming",
-            remedy: "wait")
+            remedy: $0.addingResumeAdvice(to: "wait"))
     }
 
     /// The service is not running on the leader, although it has not failed there.
@@ -151,6 +151,16 @@ extension Wording {
         return "run \(.raftctl("resume", on: .mentioned))\(there)"
     }
 
+    /// Adds the other way out of an outage in which the leader would hand over if it were not paused.
+    fileprivate func addingResumeAdvice(to remedy: Remedy) -> Remedy {
+        guard let leader = view.leaderReport, leader.isPaused, !leader.isUnfit else {
+            return remedy
+        }
+        let name = view.machines.namesJoinedByAnd([leader.id])
+        return
+            "\(remedy); \(name) does not hand over while it is paused, so to let another machine take over, \(runResume)"
+    }
+
     /// The message for a paused leader that cannot start the service, or `nil` in any other case.
     fileprivate var pausedStartSentence: Sentence? {
         guard let error = view.startErrorHeldByPause else { return nil }
@@ -181,12 +191,14 @@ extension Wording {
                 remedy: "once your server works, run \(.raftctl("resume", on: .mentioned)) there")
         }
         if command.isServerFailing { return failingServerSentence }
+        let isRetrying = command.problem == .failsRepeatedly
         let event =
-            command.problem == .failsRepeatedly
+            isRetrying
             ? "has only just taken the address after several failures" : "cannot keep the address"
+        let remedy = isRetrying ? seeLog : addingResumeAdvice(to: seeLog)
         return Sentence(
             "\(names) \(event)\(errors(\.lastFailure))",
-            remedy: command.isProblemLostGuard ? findGuardKiller : seeLog)
+            remedy: command.isProblemLostGuard ? findGuardKiller : remedy)
     }
 
     /// The message for a leader whose guard has died, or `nil` if the service has another problem.
