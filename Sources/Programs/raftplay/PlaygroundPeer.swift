@@ -55,7 +55,7 @@ final class PlaygroundPeer {
     /// Starts the process, with the data that it had before.
     func start() throws(SystemError) {
         // Another program may have taken the previous port while this peer was down.
-        privateAddress = try UDPSocket(boundTo: .anyLoopbackPort).localAddress
+        privateAddress = try findFreeAddress()
         let arguments = [
             "--config", directory.clusterFile, "--id", "\(id.number)",
             "--data-dir", directory.dataDirectory(of: id), "--listen", "\(privateAddress)",
@@ -66,6 +66,20 @@ final class PlaygroundPeer {
         process = try ChildProcess(
             LaunchConfiguration(
                 raftd, arguments, standardError: errors.descriptor, diesWithParent: true))
+    }
+
+    /// Returns a free address that no other socket gets by chance before `raftd` binds it.
+    ///
+    /// A port that the system has chosen would not do, because the system may assign it again in
+    /// the meantime. By default, it assigns no port below 32,768. Peer 1 uses the ports from 11,000,
+    /// peer 2 those from 12,000, and so on.
+    private func findFreeAddress() throws(SystemError) -> SocketAddress {
+        let firstPort = 10_000 + 1_000 * UInt16(id.number)
+        for port in (firstPort..<firstPort + 1_000).shuffled() {
+            let address = SocketAddress.loopback(.ipv4, port: port)
+            if (try? UDPSocket(boundTo: address).localAddress) != nil { return address }
+        }
+        return try UDPSocket(boundTo: .anyLoopbackPort).localAddress
     }
 
     /// Prints the errors that the process has logged since the previous call.

@@ -198,6 +198,14 @@ def a_peer_that_is_killed_from_a_terminal_can_be_restored(programs):
         wait(lambda: len(play.state()) == 3, "all peers answer")
 
 
+def the_system_cannot_give_a_peers_port_to_another_socket(programs):
+    with Playground(programs, "3") as play:
+        for peer in (1, 2, 3):
+            words = Path(f"/proc/{play.process_of(peer)[0]}/cmdline").read_text(encoding="utf-8").split("\0")
+            port = int(words[words.index("--listen") + 1].rpartition(":")[2])
+            check(port < 32768, f"the port {port} of peer {peer} is below those that Linux assigns")
+
+
 def the_terminal_shows_a_peers_error_but_none_for_a_split(programs):
     with tempfile.NamedTemporaryFile() as errors, Playground(programs, "3", stderr=errors) as play:
         wait(lambda: play.post("/cluster/split")[0] < 300, "the network is split")
@@ -227,6 +235,7 @@ def main():
                  it_listens_only_on_the_loopback_address, it_serves_the_lessons_once_they_are_generated,
                  no_peer_outlives_the_playground_not_even_a_frozen_one,
                  a_repeated_signal_does_not_change_an_exit_status,
+                 the_system_cannot_give_a_peers_port_to_another_socket,
                  the_terminal_shows_a_peers_error_but_none_for_a_split,
                  a_peer_that_is_killed_from_a_terminal_can_be_restored, wrong_usage_is_refused):
         test(sys.argv[1])
