@@ -77,7 +77,7 @@ final class PlaygroundPeer {
         let firstPort = 10_000 + 1_000 * UInt16(id.number)
         for port in (firstPort..<firstPort + 1_000).shuffled() {
             let address = SocketAddress.loopback(.ipv4, port: port)
-            if (try? UDPSocket(boundTo: address).localAddress) != nil { return address }
+            if let free = try? UDPSocket(boundTo: address).localAddress { return free }
         }
         return try UDPSocket(boundTo: .anyLoopbackPort).localAddress
     }

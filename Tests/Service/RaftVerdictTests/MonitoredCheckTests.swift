@@ -43,7 +43,7 @@ struct MonitoredCheckTests {
     func lateFailure() throws {
         var stage = try endOfWatch()
         stage.fail(on: 2)
-        // This is what a service reports that raftd has stopped for a lost address.
+        // A service also exits with 0 when raftd stops it for a lost address.
         stage.change(2) { $0.command?.lastStatus = 0 }
         stage.expect(.undrain(peer1), at: 33)
     }
@@ -77,6 +77,14 @@ struct MonitoredCheckTests {
         var stage = try endOfWatch()
         stage.exit(with: status)
         stage.change(2) { $0.command?.failedCheck = failedCheck }
+        stage.expect(.undrain(peer1), at: 33)
+    }
+
+    @Test("an exit with 0 on another machine says nothing for the watched one")
+    func cleanExitElsewhere() throws {
+        var stage = try endOfWatch()
+        stage.start(on: 3)
+        stage.exit(with: 0, on: 3)
         stage.expect(.undrain(peer1), at: 33)
     }
 
@@ -119,9 +127,9 @@ struct MonitoredCheckTests {
 }
 
 extension Stage {
-    fileprivate mutating func exit(with status: UInt64) {
-        fail(on: 2)
-        change(2) {
+    fileprivate mutating func exit(with status: UInt64, on id: UInt64 = 2) {
+        fail(on: id)
+        change(id) {
             $0.command?.exits += 1
             $0.command?.lastStatus = status
             $0.command?.reportedHealth?.isProven = false

@@ -62,6 +62,21 @@ struct UnitVerdictTests {
         #expect(verdict.text(of: verdict.findings[0]).contains(advice) == isPaused)
     }
 
+    @Test(
+        "resume is not advised if the paused leader lacks the network, or has the address again",
+        arguments: [false, true])
+    func outageThatResumeCannotEnd(lacksNetwork: Bool) throws {
+        let verdict = try servingView {
+            $0.changeAll { $0.command?.isAddressOnly = true }
+            $0[0].isPaused = true
+            $0[0].command?.isUnfit = lacksNetwork
+            $0[0].command?.state = lacksNetwork ? .backingOff : .running
+            $0[0].command?.failures = 2
+        }.verdict
+        let outage = try #require(verdict.findings.first { $0.code == .serviceFails })
+        #expect(!verdict.text(of: outage).contains("resume"))
+    }
+
     @Test("the health verdict says that the service is stopping while the leader stops it")
     func aPlannedStopIsCalledAStop() throws {
         let verdict = try servingView { $0[0].command?.state = .stopping }.verdict

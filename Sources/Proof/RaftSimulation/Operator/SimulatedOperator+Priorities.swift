@@ -35,7 +35,7 @@ extension SimulatedOperator {
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
         // If the lease is too short, no follower passes its link check, so the leader stays.
-        if mustYieldToHigherPriority(leader), settings.command == nil || settings.leaseFitsService {
+        if mustYieldToHigherPriority(leader), settings.leaseFitsService {
             cluster.reportViolation(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
                     + "\(settings.priority(of: leader))")

@@ -138,10 +138,8 @@ extension SimulatedOperator {
     private mutating func verifyLeaseIsRenewed() {
         let before = cluster.checker.commands.lateRenewals
         cluster.runForAFewSeconds()
-        var timing = settings.timing
-        timing.leaseNotice = cluster.guardPlan.noticeBeforeEnd
         guard hasNoViolations, cluster.checker.commands.lateRenewals > before,
-            timing.fits(roundTrip: .microseconds(settings.longestRoundTrip))
+            settings.leaseFitsService
         else { return }
         cluster.reportViolation("a command is stopped because of its lease in a healthy cluster")
     }

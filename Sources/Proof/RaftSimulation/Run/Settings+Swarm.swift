@@ -334,10 +334,13 @@ extension Settings {
 
     /// Whether a single follower renews the lease before the guard has to stop the service.
     ///
-    /// If not, `raftctl check` fails and asks for a longer election timeout.
+    /// Suppose that the election timeout is 200 ms. With a cleanup, the guard stops the service
+    /// 110 ms before the lease ends, so a heartbeat every 100 ms comes too late. `raftctl check` then
+    /// asks for a longer timeout. Without a service, any lease fits.
     var leaseFitsService: Bool {
+        guard command != nil else { return true }
         var timing = timing
-        if command != nil { timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd }
+        timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd
         return timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 

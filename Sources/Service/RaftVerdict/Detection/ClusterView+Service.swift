@@ -76,13 +76,15 @@ extension ClusterView {
 
     var isLeaderPaused: Bool { leaderReport?.isPaused == true }
 
-    /// Why the service cannot start on the leader, if only a pause keeps it there.
+    /// The leader, if a pause keeps it from handing over.
     ///
     /// A leader without a network for the floating addresses hands over even during a pause.
-    var startErrorHeldByPause: String? {
-        guard let leader = leaderReport, leader.isPaused, !leader.isUnfit else { return nil }
-        return leader.command?.startError
+    var leaderHeldByPause: StateReport? {
+        leaderReport.flatMap { $0.isPaused && !$0.isUnfit ? $0 : nil }
     }
+
+    /// Why the service cannot start on the leader, if only a pause keeps it there.
+    var startErrorHeldByPause: String? { leaderHeldByPause?.command?.startError }
 
     /// The electable followers that appear able to take over the service.
     package var serviceSuccessors: [StateReport] {

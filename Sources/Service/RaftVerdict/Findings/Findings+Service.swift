@@ -151,12 +151,10 @@ extension Wording {
         return "run \(.raftctl("resume", on: .mentioned))\(there)"
     }
 
-    /// Adds the other way out of an outage in which the leader would hand over if it were not paused.
+    /// Adds `raftctl resume` to the remedy for an outage, if a pause keeps the leader from handing over.
     fileprivate func addingResumeAdvice(to remedy: Remedy) -> Remedy {
-        guard let leader = view.leaderReport, leader.isPaused, !leader.isUnfit else {
-            return remedy
-        }
-        let name = view.machines.namesJoinedByAnd([leader.id])
+        guard let leader = view.leaderHeldByPause else { return remedy }
+        let name = view.machines.name(of: leader.id)
         return
             "\(remedy); \(name) does not hand over while it is paused, so to let another machine take over, \(runResume)"
     }

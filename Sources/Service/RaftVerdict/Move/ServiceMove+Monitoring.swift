@@ -38,7 +38,7 @@ extension ServiceMove {
     ///
     /// A worker that exits every four minutes, and is checked every five, never reaches a regular
     /// check. If it is restarted on the same peer, the first check of its next run decides. Under
-    /// `--on-exit resign`, no check can follow there, so the exit itself has to do.
+    /// `--on-exit resign`, no check can follow there, so the exit itself counts as a success.
     private func isCleanExitAfterWatch(_ run: FailedRun) -> Bool {
         guard phase == .monitoring(run.peer), let monitoringTime else { return false }
         return run.isCleanExit && run.time >= phaseStart + monitoringTime
@@ -47,13 +47,12 @@ extension ServiceMove {
     /// Watches the proven service on `host` until it is seen to outlast the time of `--monitor`.
     mutating func monitor(_ host: NodeID, _ view: ClusterView, at now: Instant) -> Decision {
         if hasFailedSinceProof { return giveUp(.failed) }
-        if view.isLed(byOtherThan: host), failedRuns.contains(where: isCleanExitAfterWatch) {
-            return finish(.proven)
+        if view.isLed(byOtherThan: host) {
+            let hasWorkerFinished = failedRuns.contains(where: isCleanExitAfterWatch)
+            return hasWorkerFinished ? finish(.proven) : giveUp(.displaced)
         }
         // If `host` is lost, the drained peer may be the only one that could lead.
-        if view.isLed(byOtherThan: host) || now >= lastAgreement + Self.leaderLossTimeout {
-            return giveUp(.displaced)
-        }
+        if now >= lastAgreement + Self.leaderLossTimeout { return giveUp(.displaced) }
         guard !isInterrupted else { return giveUp(.interrupted) }
         guard now >= phaseStart + (monitoringTime ?? .zero) else {
             return keepService(on: host, view, at: now)
