@@ -91,29 +91,26 @@ struct AppendEntriesBatch {
 }
 
 extension RaftServer {
-    /// Passes a peer's message to the Raft node, or adds it to the current batch of AppendEntries
-    /// requests.
+    /// Adds an AppendEntries request to the current batch, and returns `false` if the message has to
+    /// be delivered at once.
     ///
     /// Only entries from the known leader of the current term are batched, so batching never delays
     /// a change of term or role.
-    mutating func deliverOrBatchMessage(
-        _ message: Message, from peer: NodeID, _ membershipHeader: MembershipHeader?,
-        sequence: UInt64,
-        in datagram: IncomingDatagram,
-        _ proof: SenderProof, _ step: inout ServerStep
-    ) {
+    func batchEntries(of received: PeerMessage, _ step: inout ServerStep) -> Bool {
         let inputIndex = step.inputIndex
-        guard case .appendEntries(let request) = message, !request.entries.isEmpty,
-            request.snapshot == nil, request.term == node.durable.term, node.leader == peer,
+        let sequence = received.sequence
+        guard case .appendEntries(let request) = received.message, !request.entries.isEmpty,
+            request.snapshot == nil, request.term == node.durable.term,
+            node.leader == received.sender,
             step.appendEntriesBatch?.add(request, sequence: sequence, input: inputIndex) != false
-        else {
-            return stepNode(message, from: peer, membershipHeader, sequence: sequence, &step)
-        }
+        else { return false }
         if step.appendEntriesBatch == nil {
             step.appendEntriesBatch = AppendEntriesBatch(
-                request, membershipHeader, sequence: sequence, inputIndex: inputIndex)
+                request, received.membershipHeader, sequence: sequence, inputIndex: inputIndex)
         }
-        step.appendEntriesBatch?.setTemplateDatagram(datagram, proof)
+        step.appendEntriesBatch?.setTemplateDatagram(
+            received.datagram.incoming, received.datagram.proof)
+        return true
     }
 
     /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.

@@ -2,6 +2,14 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
+/// A datagram that has passed the checks of its size, its rate and its signature.
+struct AdmittedDatagram {
+    let incoming: IncomingDatagram
+    /// The peer at the datagram's source, or `nil` if it comes from a client or a stranger.
+    let peer: NodeID?
+    let proof: SenderProof
+}
+
 extension RaftServer {
     /// Handles an incoming datagram, which holds a peer's message or a client's query.
     ///
@@ -53,18 +61,51 @@ extension RaftServer {
     /// Such replays also occur in a healthy cluster.
     mutating func countExpectedReplay() { counters.dropped[.replayed, default: 0] += 1 }
 
-    /// Authenticates, decodes and dispatches a datagram, or throws the reason for dropping it.
+    /// Takes a datagram from its bytes to its receiver, or throws the reason for dropping it.
     ///
-    /// The cheap checks come first, and the signature is normally verified before the message is
-    /// decoded. `identifyPeerBehindNAT` decodes first, to learn whose signature to check.
+    /// A peer's message is admitted, observed, and then delivered to the Raft node.
     private mutating func processDatagram(
-        _ datagram: IncomingDatagram, _ step: inout ServerStep
+        _ incoming: IncomingDatagram, _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
+        guard let datagram = try admitDatagram(incoming, &step), !addToBatch(datagram, &step)
+        else { return nil }
+        let (contents, update) = try decode(incoming.bytes)
+        switch contents {
+        case .peer(let from, let to, let sequence, let message, let configuration):
+            try verifySender(from, to: to, in: datagram)
+            let received = PeerMessage(
+                message: message, sender: from, sequence: sequence, configuration: configuration,
+                datagram: datagram)
+            guard try admit(received, &step) else { return nil }
+            observe(received, update, &step)
+            deliver(received, &step)
+            return nil
+        case .record(let piece, let from, let to, let configuration):
+            try admitRecordPiece(from: from, to: to, configuration, in: datagram, &step)
+            receiveRecordPiece(piece, from: from, configuration.membershipHeader, &step)
+            return nil
+        case .query(.store(let request), let sequence):
+            return try admitStoreRequest(request, sequence, in: incoming, datagram.proof, &step)
+        case .query(let query, let sequence):
+            return try receiveQuery(query, sequence, in: datagram, &step)
+        case .reply: throw .unasked
+        }
+    }
+
+    /// Checks the size, the rate and the signature of a datagram, with the cheap checks first.
+    ///
+    /// Returns `nil` if nothing is left to do, as for a reply to a query of this peer.
+    ///
+    /// The signature is normally verified before the message is decoded. `identifyPeerBehindNAT`
+    /// decodes first, to learn whose signature to check.
+    private mutating func admitDatagram(_ datagram: IncomingDatagram, _ step: inout ServerStep)
+        throws(DropReason) -> AdmittedDatagram?
+    {
         guard !datagram.isTruncated else { throw .tooLong }
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
-        var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard sender != nil || unknownSenderLimiter.spendTokens(at: step.now) else {
+        let knownPeer = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
+        guard knownPeer != nil || unknownSenderLimiter.spendTokens(at: step.now) else {
             throw .tooMany
         }
         if receiveServiceStateReply(datagram) || receiveClusterIDReply(datagram, &step) {
@@ -75,110 +116,40 @@ extension RaftServer {
             counters.dropped[.unasked, default: 0] += 1
             return nil
         }
-        sender = sender ?? identifyPeerBehindNAT(datagram, &step)
-        guard let proof = try authenticateDatagram(datagram, from: sender, &step) else {
-            return nil
-        }
+        let peer = knownPeer ?? identifyPeerBehindNAT(datagram, &step)
+        guard let proof = try authenticateDatagram(datagram, from: peer, &step) else { return nil }
+        return AdmittedDatagram(incoming: datagram, peer: peer, proof: proof)
+    }
+
+    /// Returns whether the datagram continues a burst of entries, and has been added to its batch.
+    private mutating func addToBatch(_ datagram: AdmittedDatagram, _ step: inout ServerStep) -> Bool
+    {
         let inputIndex = step.inputIndex
-        if let sender, datagram.bytes.count <= settings.datagramBytes,
-            step.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
-        {
-            authentication.recordSenderProof(proof, of: sender)
-            return nil
-        }
-        let (contents, update) = try decode(datagram.bytes)
-        switch contents {
-        case .peer(let from, let to, let sequence, let message, let configuration):
-            try verifySender(from, to: to, in: datagram, of: sender, proof)
-            try checkPeerConfiguration(configuration, of: from, &step)
-            try recordPeerContact(from, with: configuration, at: datagram.source, &step)
-            recordWhetherPeerHasService(from, in: message)
-            guard try admitMessage(message, from: from, configuration?.membershipHeader, &step)
-            else {
-                return nil
-            }
-            if case .probeReply(let reply) = message {
-                repair?.recordReply(reply, from: from, configuration?.membershipHeader, sequence)
-            }
-            guard node.storageAllowsHandling(message) else { return nil }
-            let rollback = memoryTracker.checkForRollback(
-                message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
-                to: node,
-                at: step.now)
-            step.log(rollback.map { LogLine($0, settings) })
-            guard !handleDiskRollback(&step) else { return nil }
-            adoptRecentRuns(from: message, at: step.now)
-            receiveAvailability(update, with: message, from: from, sequence: sequence, at: step.now)
-            // A follower whose disk could not save its own vote must not offer to take over.
-            if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
-                stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &step)
-            }
-            deliverOrBatchMessage(
-                message, from: from, configuration?.membershipHeader, sequence: sequence,
-                in: datagram,
-                proof, &step)
-            checkIfStateMachineCaughtUp(after: message)
-            return nil
-        case .record(let piece, let from, let to, let configuration):
-            // A peer that runs on another port with a copy of a data directory must not be able to
-            // depose the real cluster.
-            guard peers.isConfigured(datagram.source) || peers.peer(at: datagram.source) == from
-            else { throw .stranger }
-            try verifySender(from, to: to, in: datagram, of: sender, proof)
-            // A machine that missed a membership change must learn of it, even if the timing
-            // settings have changed since.
-            if !node.hasRecord { try checkPeerConfiguration(configuration, of: from, &step) }
-            try recordPeerContact(from, with: configuration, at: datagram.source, &step)
-            receiveRecordPiece(piece, from: from, configuration.membershipHeader, &step)
-            return nil
-        case .query(.store(let request), let sequence):
-            return try admitStoreRequest(request, sequence, in: datagram, proof, &step)
-        case .query(let query, let sequence):
-            // A query from a peer's address has not been charged to the rate limiter yet.
-            let baseCost = sender == nil ? 0 : 1
-            let pageCost = query.asksForPage ? DatagramRateLimiter.pageCost : 0
-            guard unknownSenderLimiter.spendTokens(baseCost + pageCost, at: step.now) else {
-                throw .tooMany
-            }
-            guard let client = try admitQuery(query, sequence, in: datagram, proof, &step) else {
-                return nil
-            }
-            // Without keys, this allows every user of this machine, because a datagram does not
-            // identify a user.
-            let isAllowed = proof.freshClient != nil || datagram.isLocal
-            return answerQuery(query, of: client, isAllowed: isAllowed, &step)
-        case .reply: throw .unasked
-        }
+        guard let peer = datagram.peer, datagram.incoming.bytes.count <= settings.datagramBytes,
+            step.appendEntriesBatch?.add(datagram.incoming, datagram.proof, input: inputIndex)
+                == true
+        else { return false }
+        authentication.recordSenderProof(datagram.proof, of: peer)
+        return true
     }
 
-    /// Checks that a datagram is addressed to this peer, and really comes from the peer that it
-    /// names as its sender.
-    private mutating func verifySender(
-        _ claimedID: NodeID, to: NodeID, in datagram: IncomingDatagram, of identifiedPeer: NodeID?,
-        _ proof: SenderProof
-    ) throws(DropReason) {
-        guard to == node.id else { throw .misaddressed }
-        guard identifiedPeer == claimedID, proof == .signed || peers.isConfigured(datagram.source)
-        else {
-            throw .stranger
+    private mutating func receiveQuery(
+        _ query: Query, _ sequence: UInt64, in datagram: AdmittedDatagram, _ step: inout ServerStep
+    ) throws(DropReason) -> ClientQuery? {
+        // A query from a peer's address has not been charged to the rate limiter yet.
+        let baseCost = datagram.peer == nil ? 0 : 1
+        let pageCost = query.asksForPage ? DatagramRateLimiter.pageCost : 0
+        guard unknownSenderLimiter.spendTokens(baseCost + pageCost, at: step.now) else {
+            throw .tooMany
         }
-        authentication.recordSenderProof(proof, of: claimedID)
-        guard proof.isSufficientForPeer else { throw .unauthenticated }
-    }
-
-    /// Records that a peer is alive, along with its source address, disk id and configuration.
-    private mutating func recordPeerContact(
-        _ peer: NodeID, with peerDigest: ConfigurationDigest?, at source: SocketAddress,
-        _ step: inout ServerStep
-    ) throws(DropReason) {
-        try recordPeerDiskAndConfiguration(peer, with: peerDigest, at: source, &step)
-        let isMember = node.record?.hasVoter(peer, disk: peerDigest?.membershipHeader?.disk) ?? true
-        peers.recordContact(
-            peer, with: peerDigest?.membershipHeader?.disk, from: source, isMember: isMember,
-            at: step.now
-        )
-        connectivityChecks.markReachable(peer)
-        if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
+        guard
+            let client = try admitQuery(
+                query, sequence, in: datagram.incoming, datagram.proof, &step)
+        else { return nil }
+        // Without keys, this allows every user of this machine, because a datagram does not
+        // identify a user.
+        let isAllowed = datagram.proof.freshClient != nil || datagram.incoming.isLocal
+        return answerQuery(query, of: client, isAllowed: isAllowed, &step)
     }
 
     /// Identifies a peer whose source port a NAT router has changed, so that its signature can be
@@ -215,41 +186,6 @@ extension RaftServer {
         }
     }
 
-    /// Compares a peer's configuration with the local one, and throws if the two peers cannot
-    /// safely work together.
-    ///
-    /// Different timing settings are always unsafe. Different lists of peer ids are unsafe unless a
-    /// membership record settles who the members are.
-    ///
-    /// `other` is `nil` for a peer that runs an earlier release, which does not send its
-    /// configuration.
-    private mutating func checkPeerConfiguration(
-        _ other: ConfigurationDigest?, of peer: NodeID, _ step: inout ServerStep
-    ) throws(DropReason) {
-        let hadDifferences = !mismatches.isEmpty || pendingWarnings.hasOtherLayouts
-        guard let other, !other.isSameFile(as: digest) || hadDifferences else { return }
-        if let difference = digest.describeDifference(from: other) {
-            let hasSameTiming = digest.hasSameTiming(as: other)
-            if hasSameTiming, other.membershipHeader != nil {
-                createSingleMemberRecordIfNeeded(&step)
-            }
-            guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {
-                if mismatches.configurations.insert(peer).inserted {
-                    step.log(.configurationMismatch(peer, difference))
-                }
-                throw .otherConfiguration
-            }
-        }
-        if mismatches.configurations.remove(peer) != nil {
-            step.log(.configurationMatchesAgain(peer))
-        }
-        if other.layout == digest.layout {
-            pendingWarnings.recordSameLayout(of: peer)
-        } else if pendingWarnings.recordOtherLayout(of: peer, at: step.now, node.timing) {
-            step.log(.minorConfigurationMismatch(peer))
-        }
-    }
-
     /// Logs, once for each peer, that a dropped datagram carries a different cluster name.
     ///
     /// The name is part of the signature, so such a peer fails authentication too.
@@ -278,20 +214,6 @@ extension RaftServer {
         peers.recordConnectionRefused(by: peer, at: step.now)
         stepNode(.connectionRefused(by: peer), &step)
     }
-}
-
-/// The peers whose settings currently differ from this peer's.
-///
-/// They are tracked so that each mismatch is logged only once.
-struct ConfigurationMismatches: Hashable, Sendable {
-    /// The peers that are ignored because their timing or their peer ids differ from this peer's.
-    var configurations: Set<NodeID> = []
-    /// The peers that use a different cluster name.
-    var clusters: Set<NodeID> = []
-    /// The peers that run a release too old to support membership records.
-    var versions: Set<NodeID> = []
-
-    var isEmpty: Bool { configurations.isEmpty && clusters.isEmpty }
 }
 
 /// A token bucket that limits how many datagrams from unknown senders are examined, so that a flood
