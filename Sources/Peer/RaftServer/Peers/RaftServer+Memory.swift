@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftWire
 
 // Each peer remembers the latest term in which each other peer answered it (see
 // `ClusterMemoryTracker`). This reveals a peer whose disk was restored from an old copy.
@@ -24,7 +25,7 @@ extension RaftServer {
         guard memoryTracker.isRollbackPending else { return false }
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: step.now) else { return false }
-            lifecycle = .transferring(to: nil)
+            lifecycle = .transferring(to: nil, because: .steppedDown)
             return false
         }
         memoryTracker.markRollbackHandled()

@@ -7,8 +7,8 @@ package import RaftWire
 /// once. Suppose that peer 1 leads term 7, its service takes 2 s to stop, and an operator asks it
 /// to hand over to peer 2:
 ///
-/// 1. The lifecycle becomes `.transferring(to: 2)`. That makes `wantsWork` false, so the caller
-///    starts to stop the service.
+/// 1. The lifecycle becomes `.transferring`. That makes `wantsWork` false, so the caller starts to
+///    stop the service.
 /// 2. For 2 s, `work.state` stays `.running`. Peer 1 keeps leading and renewing its lease, and the
 ///    Raft node knows nothing of the hand-over.
 /// 3. The service exits. `advanceLifecycle(_:)` now tells the node to transfer the leadership, and
@@ -22,13 +22,13 @@ enum Lifecycle: Hashable, Sendable {
     /// The peer hands over to the given peer as soon as its work has ended.
     ///
     /// `nil` lets the Raft node choose the successor.
-    case transferring(to: NodeID?)
+    case transferring(to: NodeID?, because: Outage.Cause)
     /// The peer hands over to a preferred leader, such as one with a higher priority, as soon as
     /// its work has ended.
     ///
     /// The successor is chosen again at that point. It may then be a different peer, or the
     /// hand-over may be dropped.
-    case yielding(to: NodeID)
+    case yielding(to: NodeID, because: Outage.Cause)
     /// The peer's work has failed.
     ///
     /// As soon as the work has ended, the peer hands over to a fitter peer, if there is one.
@@ -128,26 +128,28 @@ extension RaftServer {
             return planHandOverToFitterPeer(&step)
         }
         step.log(.handingOverToPreferredPeer(succession, at: node))
-        lifecycle = .yielding(to: succession.successor)
+        let cause: Outage.Cause =
+            switch succession.reason {
+            case .drained: .drained
+            case .deaf: .network
+            case .priority where node.isLeaving: .removed
+            case .priority: fitness.reason == .network ? .network : .priority
+            }
+        beginHandOver(.yielding(to: succession.successor, because: cause))
         if !node.mustHandOver { recordFailback(to: succession.successor) }
-        switch succession.reason {
-        case .drained: recordHandOver(.drained)
-        case .deaf: recordHandOver(.network)
-        case .priority where node.isLeaving: recordHandOver(.removed)
-        case .priority: recordHandOver(fitness.reason == .network ? .network : .priority)
-        }
     }
 
-    mutating func recordHandOver(_ cause: Outage.Cause) {
-        handOverCause = cause
-        leaderHistory.recordHandOver(.init(rawValue: cause.rawValue))
+    /// Enters the lifecycle of a hand-over, and records its cause for `raftctl history`.
+    mutating func beginHandOver(_ handOver: Lifecycle) {
+        lifecycle = handOver
+        leaderHistory.recordHandOver(.init(rawValue: causeOfStop.rawValue))
     }
 
     /// Why the work has been told to stop.
     package var causeOfStop: Outage.Cause {
         switch lifecycle {
         case .running: node.isMember ? .lease : .removed
-        case .transferring, .yielding: handOverCause
+        case .transferring(_, let cause), .yielding(_, let cause): cause
         case .resigning: .failed
         case .stopping: .stopped
         }
@@ -172,7 +174,7 @@ extension RaftServer {
         guard work.state != .running else { return }
         switch lifecycle {
         case .running: break
-        case .transferring(let target):
+        case .transferring(let target, _):
             lifecycle = .running
             stepNode(.transferRequested(to: target), &step)
         case .yielding:

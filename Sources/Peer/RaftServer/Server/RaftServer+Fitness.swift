@@ -61,8 +61,8 @@ extension RaftServer {
         else { return }
         nextFitnessHandOver = step.now + Successors.minFitnessHandOverInterval
         step.log(line)
-        lifecycle = .transferring(to: successor)
-        recordHandOver(fitness.reason == .check ? .check : .failed)
+        let cause: Outage.Cause = fitness.reason == .check ? .check : .failed
+        beginHandOver(.transferring(to: successor, because: cause))
     }
 
     private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {

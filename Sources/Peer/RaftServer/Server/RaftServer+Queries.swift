@@ -196,8 +196,8 @@ extension RaftServer {
         -> ControlRefusal?
     {
         switch lifecycle {
-        case .transferring(target): return nil
-        case .yielding(let successor) where successor == target: return nil
+        case .transferring(target, _): return nil
+        case .yielding(let successor, _) where successor == target: return nil
         case .running: break
         case .transferring, .yielding, .resigning, .stopping:
             return .because("it is stopping, resigning or handing over to another peer")
@@ -210,8 +210,7 @@ extension RaftServer {
             if let blocker = node.rankSuccessors(at: step.now).blocker(ofTransferTo: target) {
                 return ControlRefusal(blocker, target: target)
             }
-            lifecycle = .transferring(to: target)
-            recordHandOver(.requested)
+            beginHandOver(.transferring(to: target, because: .requested))
         case .underWay: break
         case let refusal?: return ControlRefusal(refusal)
         }

@@ -87,9 +87,6 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var failbackWaits: [NodeID: LeaderFailbackWait] = [:]
     var failbackArrival = FailbackArrival()
 
-    /// Why this leader has last planned a hand-over.
-    var handOverCause = Outage.Cause.steppedDown
-
     /// How many of this peer's failed runs have been added to the node's `recentRuns`.
     var recordedFailedRuns: UInt64 = 0
     var failedTrials = FailedTrialTracker()
