@@ -76,9 +76,8 @@ package struct Fitness: Hashable, Sendable {
 
     /// Whether a leader must not hand over to this peer merely because of its higher priority.
     ///
-    /// This is set if the service has recently failed on this peer or is expected not to start. It
-    /// is also set while the peer's machine is booting or its disk is full, and if the peer keeps
-    /// losing its lease. While its links are poor too, it gets no failing service either.
+    /// The host's `PlacementPolicy` sets this, for example after a failure of the service. While the
+    /// peer's links are poor too, it gets no failing service either.
     package var mustNotPreempt = false
 
     package init(_ readiness: ServiceReadiness = .cold, failure: ServiceFailure? = nil) {

@@ -35,6 +35,11 @@ package struct RecentRuns: Hashable, Sendable {
         failedPeers.append(peer)
     }
 
+    /// Returns whether the last proven run was on `peer`, and nothing has failed since.
+    package func isProven(on peer: NodeID) -> Bool {
+        lastWorkingPeer == peer && failedPeers.isEmpty
+    }
+
     /// Whether earlier failures may have been forgotten.
     package var isFull: Bool { failedPeers.count == Self.maximumFailures }
 

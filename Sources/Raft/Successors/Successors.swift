@@ -10,9 +10,7 @@
 /// 5. Whether a leader that has lost its lease gives way (`shouldGiveWay`).
 /// 6. Who goes first in an election, when no leader can choose (`slotDelay` and what follows).
 ///
-/// A hand-over for priority also waits for the host, in `RaftServer+Failback.swift`: for a delay
-/// that grows with each failure on the preferred peer, for that peer to boot or to be repaired, for
-/// the leader's own run to work or fail, and for the end of a pause, a rehearsal or a rollout.
+/// A hand-over for priority also waits for the host, whose `FailbackBlocker` lists the reasons.
 ///
 /// These criteria affect only how soon the service is back. Safety does not depend on them.
 package struct Successors: Sendable {

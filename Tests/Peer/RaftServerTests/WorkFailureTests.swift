@@ -19,21 +19,6 @@ import Testing
         #expect(rig.state()?.hasLeaderGivenWay == true)
     }
 
-    @Test("from the second term with bad links on, each one doubles the delay of the failback")
-    func badLinks() {
-        var history = RunHistory(hasCheck: false)
-        func delay(after term: UInt64) -> Duration {
-            let now = Instant.zero + .seconds(100 * term)
-            for _ in 1...2 { history.failback.recordBadLinks(in: Term(term), at: now) }
-            return max(.zero, history.failback.endAfterBadLinks - now)
-        }
-        #expect([1, 2, 3].map(delay) == [.zero, .seconds(10), .seconds(20)])
-        let start = Instant.zero + .seconds(300)
-        for seconds in [0, 60] { history.recordSeenWorking(at: start + .seconds(seconds)) }
-        #expect([4, 5].map(delay) == [.zero, .seconds(10)])
-        #expect(history.backoffEnd == .zero)
-    }
-
     @Test("each failure of the work delays the failback, except the first after a healthy minute")
     func failbackDelays() {
         var rig = Rig()

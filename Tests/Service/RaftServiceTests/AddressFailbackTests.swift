@@ -61,8 +61,8 @@ struct AddressFailbackTests {
             rig.failCheck()
             _ = rig.ask(.transfer(to: nil))
             rig.finishHandOver()
-            #expect(rig.server.command?.history.failback.end(on: rig.server.node) == .zero)
-            #expect(rig.server.command?.history.health.hasFailedAsLeader == false)
+            #expect(rig.remainingFailbackDelay == .zero)
+            #expect(!rig.server.peer.placement.hasFailedAsLeader)
         }
     }
 

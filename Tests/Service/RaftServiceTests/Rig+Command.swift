@@ -26,7 +26,11 @@ extension Rig {
 
     /// How much longer this peer's failures or bad links hold back a failback to it.
     var remainingFailbackDelay: Duration {
-        max(now, server.command?.history.failback.end(on: server.node) ?? now) - now
+        var facts = server.peer.placementFacts(at: now)
+        // Poor links would hide the failures.
+        facts.hasPoorLinks = false
+        let blockers = server.peer.placement.blockers(ofFailbackTo: .thisPeer, facts)
+        return (blockers.latestKnownEnd ?? now) - now
     }
 }
 

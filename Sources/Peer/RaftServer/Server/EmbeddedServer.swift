@@ -139,7 +139,6 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         }
         queuedWork.warnIfOverdue(behind: work.state, isLeader: peer.node.isLeader, &step)
         attempts?.updateReportedState(work, peer.node, at: now)
-        attempts?.history.failback.observe(peer, at: now)
         reportWorkStatusToRaftServer(at: now)
         return order
     }
@@ -176,13 +175,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private mutating func reportWorkStatusToRaftServer(at now: Instant) {
         peer.report(.state(work.state))
         let serviceHealth = serviceHealth
-        var fitness = serviceHealth.fitness()
-        if let attempts {
-            fitness.mustNotPreempt = attempts.history.failback.isInForce(on: peer.node, at: now)
-            peer.report(.failbackWait(until: attempts.history.failback.end(on: peer.node)))
-            peer.report(.runs(serviceHealth))
+        if let events = attempts?.history.takeEvents() {
+            peer.report(.runs(events, serviceHealth, at: now))
         }
-        peer.report(.fitness(fitness))
+        peer.report(.fitness(serviceHealth.fitness(), at: now))
     }
 
     /// The health of the leader's work, which takes the place of a service in a `RaftPeer`.

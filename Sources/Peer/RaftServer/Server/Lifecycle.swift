@@ -116,27 +116,7 @@ extension RaftServer {
         guard let term = work.endedInterruption else { return }
         if node.isLeader { stepNode(afterInterruptionIn: term, &step) }
         work.finishInterruption()
-        lastTermWithBadLinks = max(lastTermWithBadLinks, term)
-    }
-
-    /// Plans a hand-over if another peer would be a better leader.
-    ///
-    /// The hand-over takes place once the leader's work has ended.
-    mutating func planHandOver(_ step: inout ServerStep) {
-        guard lifecycle == .running else { return }
-        guard let succession = findPreferredSuccessor(at: step.now) else {
-            return planHandOverToFitterPeer(&step)
-        }
-        step.log(.handingOverToPreferredPeer(succession, at: node))
-        let cause: Outage.Cause =
-            switch succession.reason {
-            case .drained: .drained
-            case .deaf: .network
-            case .priority where node.isLeaving: .removed
-            case .priority: fitness.reason == .network ? .network : .priority
-            }
-        beginHandOver(.yielding(to: succession.successor, because: cause))
-        if !node.mustHandOver { recordFailback(to: succession.successor) }
+        updatePlacement(.badLinks(in: term), at: step.now)
     }
 
     /// Enters the lifecycle of a hand-over, and records its cause for `raftctl history`.
@@ -153,16 +133,6 @@ extension RaftServer {
         case .resigning: .failed
         case .stopping: .stopped
         }
-    }
-
-    private func findPreferredSuccessor(at now: Instant) -> Succession? {
-        // Compute this first. As an argument of the call below, it would copy the node in every
-        // step.
-        let isPreempting = allowsFailback(at: now)
-        guard let succession = node.preferredSuccession(at: now, isPreempting: isPreempting),
-            node.mustHandOver || !postponesFailback(to: succession.successor, at: now)
-        else { return nil }
-        return succession
     }
 
     package func canHandOver(at now: Instant) -> Bool {

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftWire
 
 // A peer's *fitness* is how well it could run the leader's work, and influences who leads. This
 // extension also tracks whether the state machine has caught up, which a standby (a service that is
@@ -29,21 +28,21 @@ extension RaftServer {
     ///
     /// Such a peer should lead only as a last resort.
     package var lacksCommand: Bool {
-        settings.hasCommand == false && !peersWithCommand.isEmpty
-            && node.others.contains(where: peersWithCommand.contains)
+        settings.hasCommand == false && node.others.contains(where: placement.hasService)
     }
 
     /// Learns from a probe or a probe reply whether its sender has a service configured.
     ///
     /// Every peer probes all other peers when it starts.
-    mutating func recordWhetherPeerHasService(_ peer: NodeID, in message: Message) {
+    mutating func recordWhetherPeerHasService(_ peer: NodeID, in message: Message, at now: Instant)
+    {
         let hasCommand: Bool
         switch message {
         case .probe(let probe): hasCommand = probe.hasCommand
         case .probeReply(let reply): hasCommand = reply.hasCommand
         default: return
         }
-        if hasCommand { peersWithCommand.insert(peer) } else { peersWithCommand.remove(peer) }
+        updatePlacement(.peerHasService(peer, hasCommand), at: now)
     }
 
     /// Returns whether this peer currently does not want to lead.
@@ -53,45 +52,6 @@ extension RaftServer {
     package func avoidsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
             || node.isInElectionCooldown(at: now)
-    }
-
-    /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
-    mutating func planHandOverToFitterPeer(_ step: inout ServerStep) {
-        guard step.now >= nextFitnessHandOver, let (successor, line) = findFitterPeer(at: step.now)
-        else { return }
-        nextFitnessHandOver = step.now + Successors.minFitnessHandOverInterval
-        step.log(line)
-        let cause: Outage.Cause = fitness.reason == .check ? .check : .failed
-        beginHandOver(.transferring(to: successor, because: cause))
-    }
-
-    private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
-        guard node.isLeader, !isHeldByPause else { return nil }
-        func successor(for occasion: Successors.Occasion) -> NodeID? {
-            node.rankSuccessors(at: now).choose(for: occasion)
-        }
-        func afterFailure(_ occasion: Successors.Occasion, _ why: String) -> (NodeID, LogLine)? {
-            successor(for: occasion).map { ($0, .handingOverAfterFailure(to: $0, because: why)) }
-        }
-        switch fitness.reason {
-        case .check: return afterFailure(.failingCheck, "the check fails")
-        case .stuck: return afterFailure(.failedRun, "the last run does not end")
-        case .start where work.state == .ended && fitness.failure?.term == node.durable.term:
-            let turn = RunHistory.backoffRange.upperBound
-            let failure =
-                settings.isAddressOnly ? "the address cannot be added" : "the service cannot start"
-            return afterFailure(.failedStart(turn: turn), failure)
-        case .noService:
-            return successor(for: .noService(peersWithService: peersWithCommand))
-                .map { ($0, .handingOverToPeerWithService(to: $0)) }
-        case nil, .run, .start, .network, .drained:
-            // Testing the readiness here saves a healthy leader from ranking its followers.
-            guard work.state == .ended, fitness.readiness == .warming else { return nil }
-            let service = settings.isAddressOnly ? "server" : "standby"
-            let awaited = isStateMachineDetached ? "state machine" : service
-            return successor(for: .warmingUp(acceptsCold: isStateMachineDetached))
-                .map { ($0, .handingOverBecauseNotReady(to: $0, waitingFor: awaited)) }
-        }
     }
 
     /// Checks whether the state machine has caught up with the committed log, and sets

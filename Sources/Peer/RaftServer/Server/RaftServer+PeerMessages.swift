@@ -26,7 +26,7 @@ extension RaftServer {
         try checkPeerConfiguration(received.configuration, of: sender, &step)
         try recordPeerContact(
             sender, with: received.configuration, at: received.datagram.incoming.source, &step)
-        recordWhetherPeerHasService(sender, in: message)
+        recordWhetherPeerHasService(sender, in: message, at: step.now)
         guard try admitMessage(message, from: sender, header, &step) else { return false }
 
         if case .probeReply(let reply) = message {

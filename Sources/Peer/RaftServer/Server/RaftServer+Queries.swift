@@ -202,7 +202,7 @@ extension RaftServer {
         case .transferring, .yielding, .resigning, .stopping:
             return .because("it is stopping, resigning or handing over to another peer")
         }
-        if target == node.id { postponePreemption(at: step.now) }
+        if target == node.id { updatePlacement(.rehearsalRequested, at: step.now) }
         if target == node.id, node.isLeader { return .because("it leads already") }
         switch node.transferRefusal(to: target, at: step.now) {
         case nil:

@@ -95,10 +95,6 @@ extension RaftServer {
             request.recentRuns = recentRunsToSend
             return .timeoutNow(request)
         case .appendEntriesReply(var reply):
-            // A peer with a full disk claims a recent failure. Otherwise a leader might stop a
-            // working service to hand over to a machine that cannot save the service's last
-            // changes.
-            if diskHealth.isFull { reply.hasFailedLately = true }
             if reply.fitness.failure == nil, mayHaveExitedAfterFailure {
                 reply.fitness.failure = .init(.run, in: reply.term)
             }

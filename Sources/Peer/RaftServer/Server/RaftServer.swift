@@ -52,6 +52,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var heartbeatDelay = HeartbeatDelayMonitor()
     var memoryTracker: ClusterMemoryTracker
     var membersPolicy: MembersPolicy
+    var placement = PlacementPolicy()
     var recordExchange: MembershipRecordExchange
     var querySchedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
@@ -71,26 +72,6 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The time of day as the host last reported it.
     var wallClock: WallClockReading
 
-    /// The other peers that have said that they run a service when they lead.
-    var peersWithCommand: Set<NodeID> = []
-
-    /// The earliest time at which this peer may again hand over because its work is failing or not
-    /// ready.
-    ///
-    /// This limits how often such hand-overs happen.
-    var nextFitnessHandOver = Instant.zero
-
-    /// The time until which a client has asked this leader not to hand over for priority.
-    var nextPreemption = Instant.zero
-
-    /// The failures on each preferred peer that delay a failback from this one.
-    var failbackWaits: [NodeID: LeaderFailbackWait] = [:]
-    var failbackArrival = FailbackArrival()
-
-    /// How many of this peer's failed runs have been added to the node's `recentRuns`.
-    var recordedFailedRuns: UInt64 = 0
-    var failedTrials = FailedTrialTracker()
-
     /// Whether the state machine has been up to date with the committed log at least once since
     /// this peer started.
     package internal(set) var hasCaughtUp = false
@@ -103,9 +84,6 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// What the caller has reported about the leader's work.
     package internal(set) var work = ReportedWork()
-
-    /// The latest term in which this peer's links have cost its work the lease, or were likely to.
-    package internal(set) var lastTermWithBadLinks = Term.zero
 
     /// The state machine as the only element of an array, or an empty array if the server has none.
     ///
@@ -387,7 +365,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         applyCommitted(promises, &step)
         recordObservations(output.observations, after: cause, &step)
         endPauseIfAnotherPeerLeads(&step)
-        if node.isTakingOverDespitePoorLinks { lastTermWithBadLinks = node.durable.term }
+        if node.isTakingOverDespitePoorLinks {
+            updatePlacement(.badLinks(in: node.durable.term), at: step.now)
+        }
         return output.proposal
     }
 

@@ -8,7 +8,7 @@ package import RaftWire
 /// - The `health` shows a failure until a later run is proven, so other peers rank before this one.
 /// - The work is not started again before `backoffEnd`.
 /// - If the peer hands over, its priority does not win it the leadership back for a while, which
-///   `failback` decides.
+///   the `PlacementPolicy` decides from the events of this history.
 /// - The *streak* of consecutive failures grows. Clients see a streak as a crash loop.
 ///
 /// The backoff doubles with each failure, and is reset by a run that lasts a minute, as is the
@@ -41,8 +41,8 @@ package struct RunHistory: Hashable, Sendable {
     /// The earliest time at which the work may be started again after a failure.
     package private(set) var backoffEnd = Instant.zero
 
-    /// What keeps this peer from taking the leadership back after a failure or bad links.
-    package var failback = PreferredPeerFailbackWait()
+    /// What has happened since the last call of `takeEvents()`.
+    private var events: [RunEvent] = []
 
     /// The backoff after the next failure.
     ///
@@ -80,10 +80,12 @@ package struct RunHistory: Hashable, Sendable {
     package init(hasCheck: Bool) { healthTracker = ServiceHealthTracker(hasCheck: hasCheck) }
 
     /// The evidence from the runs, to which the caller adds what it knows about the machine.
-    package var health: ServiceHealth {
-        var health = healthTracker.health
-        health.hasFailedAsLeader = failback.hasFailedAsLeader
-        return health
+    package var health: ServiceHealth { healthTracker.health }
+
+    /// Returns the events that the caller has yet to report to its `RaftServer`.
+    package mutating func takeEvents() -> [RunEvent] {
+        defer { events = [] }
+        return events
     }
 
     /// Returns how long the run that began at `start` has been up since its units last crashed.
@@ -181,7 +183,7 @@ extension RunHistory {
             if isStandby { standbyExits += 1 }
         }
         guard !isStandby else { return }
-        failback.restartHealthyMinute()
+        events.append(outcome.counts(as: .failedRun) ? .failed : .stopped)
         if outcome.counts(as: .failedRun) {
             let isStart = outcome == .failedStart || outcome == .lostSystemd
             let failure = Fitness.ServiceFailure(isStart ? .start : .run, in: term)
@@ -209,7 +211,7 @@ extension RunHistory {
     /// Call this in every step in which the run is healthy.
     package mutating func recordSeenWorking(at time: Instant) {
         // A pass from before a unit's crash must not begin the next minute.
-        if time >= lastUnitCrash ?? time { failback.recordHealthyRun(until: time) }
+        if time >= lastUnitCrash ?? time { events.append(.worked(until: time)) }
     }
 
     /// Records that a unit of the current run is not active.
@@ -221,7 +223,11 @@ extension RunHistory {
 
     package mutating func recordFailedMachineCheck(at now: Instant) {
         healthTracker.handle(.machineCheckFailed, at: now)
-        failback.restartHealthyMinute()
+        events.append(.failed)
+    }
+
+    package mutating func recordHandOverAfterFailedCheck(in term: Term) {
+        events.append(.handsOverAfterFailedCheck(in: term))
     }
 
     package mutating func forgetFailedStart(at now: Instant) {
@@ -306,14 +312,15 @@ extension RunHistory {
     private mutating func beginBackoff(handsOver: Bool, in term: Term, at now: Instant) {
         backoffEnd = now + nextBackoff
         // A waiting standby has term zero, and no leadership to hand over.
-        if handsOver, term != .zero { failback.recordFailure(in: term, at: now) }
+        if handsOver, term != .zero { events.append(.handsOverAfterFailure(in: term)) }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
         renewStreak(at: now)
     }
 
-    package mutating func cancelBackoff() {
+    /// Cancels the delays that the failed starts of the guard have caused.
+    package mutating func recordGuardRepair() {
         backoffEnd = .zero
         nextBackoff = Self.backoffRange.lowerBound
-        failback.forgetTrouble()
+        events.append(.guardRepaired)
     }
 }

@@ -35,12 +35,12 @@ package enum WorkReport: Sendable {
     ///
     /// The caller reports this before the inputs of a step, one of which may be the work's end.
     case interrupted(in: Term)
-    /// How well the work would run on this peer.
-    case fitness(Fitness)
-    /// When this peer will stop setting `Fitness.mustNotPreempt` for earlier trouble.
-    case failbackWait(until: Instant)
-    /// What the runs on this peer have shown, which a caller with work reports in every step.
-    case runs(ServiceHealth)
+    /// What the runs on this peer have done since the last report, and what they have shown so far.
+    ///
+    /// A caller with work reports this in every step, before the fitness.
+    case runs([RunEvent], ServiceHealth, at: Instant)
+    /// How well the work would run on this peer, to which the server adds `mustNotPreempt`.
+    case fitness(Fitness, MachineCondition = MachineCondition(), at: Instant)
     /// What clients get from the run of this term, for `raftctl history`.
     case run(RunAvailability, in: Term, at: Instant)
 }
@@ -49,7 +49,7 @@ package enum WorkReport: Sendable {
 package struct ReportedWork: Hashable, Sendable {
     package fileprivate(set) var state = WorkState.ended
     fileprivate(set) var pause = WorkPause.notPaused
-    fileprivate(set) var endOfFailbackWait = Instant.zero
+    fileprivate(set) var machine = MachineCondition()
     fileprivate var hasFailedCleanup = false
     fileprivate var interruptedTerm: Term?
 
@@ -81,9 +81,10 @@ extension RaftServer {
         case .cleanup(let hasFailed): work.hasFailedCleanup = hasFailed
         case .leaseInUse(let end): reportedLeaseEnd = max(reportedLeaseEnd, end)
         case .interrupted(let term): work.interruptedTerm = term
-        case .fitness(let fitness): node.report(.fitness(fitness))
-        case .failbackWait(let end): work.endOfFailbackWait = end
-        case .runs(let health): recordRuns(of: health)
+        case .runs(let events, let health, let now): recordRuns(events, health, at: now)
+        case .fitness(let fitness, let machine, let now):
+            work.machine = machine
+            advertise(fitness, at: now)
         case .run(let availability, let term, let now): recordRun(availability, in: term, at: now)
         }
     }

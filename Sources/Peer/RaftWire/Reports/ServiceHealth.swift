@@ -111,9 +111,7 @@ package struct ServiceHealth: Hashable, Sendable {
         case .check: return .unableToRunService(.check, since: lastPassingTerm)
         case .program:
             // The peer still gets its turn, because the start may work after all.
-            var fitness = Fitness(.warming, failure: failure ?? .init(.start))
-            fitness.mustNotPreempt = true
-            return fitness
+            return Fitness(.warming, failure: failure ?? .init(.start))
         case .start, nil: return Fitness(readiness, failure: failure)
         }
     }

@@ -233,7 +233,7 @@ extension HealthCheckState {
     /// after 10 s. The `condition` is `passing` for a minute, but the run was last seen to work in
     /// its first second. Three decisions must not take the rest of that minute for health:
     ///
-    /// - whether a preferred peer has had its healthy minute (`PreferredPeerFailbackWait`);
+    /// - whether a preferred peer has had its healthy minute (`PlacementPolicy`);
     /// - whether a run that its check has ended was long enough to end a crash loop (`RunHistory`);
     /// - whether the service has outlasted `raftctl drain --monitor` (`ServiceMove`).
     ///

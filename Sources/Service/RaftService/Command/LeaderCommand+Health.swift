@@ -17,18 +17,17 @@ extension LeaderCommand {
     /// Returns this peer's fitness, which tells the other peers how well the service would work
     /// here.
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
-        var fitness = health(on: peer, at: now).fitness(lastPassingTerm: check.lastPassingTerm)
         // A missing program is still worth a try, but here even a peer with a failure is better.
-        if isStartBlockedBySystemd, networkProblem == nil { fitness = .unableToRunService(.stuck) }
-        let isHeldBack =
-            history.failback.isInForce(on: peer.node, at: now) || now < nextSocketResignation
-        if isHeldBack || isSystemdSilent { fitness.mustNotPreempt = true }
-        return fitness
+        if isStartBlockedBySystemd, networkProblem == nil { return .unableToRunService(.stuck) }
+        return health(on: peer, at: now).fitness(lastPassingTerm: check.lastPassingTerm)
     }
 
-    /// Returns when this peer's earlier trouble will no longer hold back a failback to it.
-    func endOfFailbackWait(on node: RaftNode) -> Instant {
-        max(history.failback.end(on: node), nextSocketResignation)
+    var machineCondition: MachineCondition {
+        var machine = MachineCondition()
+        machine.isSystemdSilent = isSystemdSilent
+        machine.isProgramMissing = blocker == .program
+        machine.endOfSocketResignation = nextSocketResignation
+        return machine
     }
 
     /// Whether the service has failed on this peer, and has not been proven here since.

@@ -14,7 +14,7 @@ extension LeaderCommand {
         undoPromotionIfStandbyEnded(after: report)
         switch report {
         case .ready:
-            if case .cannotStart = guardState { history.cancelBackoff() }
+            if case .cannotStart = guardState { history.recordGuardRepair() }
             if case .cannotStart(.unguarded) = phase { enterPhase(.idle, at: step.now) }
             guardState = .ready
             return finishRunAfterGuardExit(&step)

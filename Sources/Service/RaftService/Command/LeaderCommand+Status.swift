@@ -96,8 +96,6 @@ extension LeaderCommand {
         if health.isProven, let time = check.lastSeenWorking(at: now), time < now {
             health.timeSinceSeenWorking = now - time
         }
-        // Only a run here clears the flag, so without a failback the warning would stay for ever.
-        if !peer.awaitsFailback { health.hasFailedAsLeader = false }
         // A failure also shows while it decides nothing: during a pause, or without a guard.
         if run == nil, check.condition.isFailing, health.blocker == nil { health.blocker = .check }
         return health

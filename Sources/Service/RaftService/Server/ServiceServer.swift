@@ -69,8 +69,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
-        peer.report(.fitness(fitness(at: now)))
         notifier = hasHook ? LeaderChangeNotifier() : nil
+        reportFitness(at: now)
     }
 
     package var node: RaftNode { peer.node }
@@ -126,8 +126,6 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             applyFailureReaction(command?.resignIfStoreSocketIsMissing(&step), &step)
         }
         peer.planStep(&step.peer)
-        command?.history.failback.observe(peer, at: step.now)
-        peer.report(.failbackWait(until: command?.endOfFailbackWait(on: peer.node) ?? .zero))
         shutdown?.followerDelay?.queryLeaderIfDue(of: &peer, &step)
         syncPeerAndService(&step)
         command?.startOrStopMachineHealthCheck(on: peer, &step)
@@ -216,7 +214,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             // Count the failure now, because the check may pass again once the address is gone.
             if peer.causeOfStop == .check {
-                command?.history.failback.recordHandOverAfterFailedCheck(in: run.term, at: step.now)
+                command?.history.recordHandOverAfterFailedCheck(in: run.term)
             }
             command?.stopService(&step)
         }
@@ -227,8 +225,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         peer.report(.leaseInUse(until: command?.leaseInUseUntil ?? .zero))
         peer.report(.cleanup(hasFailed: command?.failedCleanup?.wasOnlyCutOff == false))
         peer.report(.pause(command?.workPause ?? .notPaused))
-        peer.report(.fitness(fitness(at: step.now)))
-        if let health = command?.history.health { peer.report(.runs(health)) }
+        reportRuns(at: step.now)
+        reportFitness(at: step.now)
         guard !step.peer.leaderChanges.isEmpty else { return }
         for change in step.peer.leaderChanges {
             step.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
@@ -241,16 +239,20 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         step.peer.leaderChanges = []
     }
 
-    /// Returns how suitable this peer is as a leader, given the state of its service and whether
-    /// its machine is still booting.
-    private func fitness(at now: Instant) -> Fitness {
-        var fitness =
+    private mutating func reportRuns(at now: Instant) {
+        guard let events = command?.history.takeEvents(), let health = command?.history.health
+        else { return }
+        peer.report(.runs(events, health, at: now))
+    }
+
+    /// Tells the peer how suitable it is as a leader, given the state of its service and its machine.
+    private mutating func reportFitness(at now: Instant) {
+        let fitness =
             command?.fitness(on: peer, at: now)
             ?? (peer.lacksCommand ? .unableToRunService(.noService) : Fitness())
-        // While the machine boots, the service may depend on a unit that is still starting. This
-        // flag only prevents preemption, and leaders that run earlier releases respect it too.
-        if systemState == .starting, now < bootDeadline { fitness.mustNotPreempt = true }
-        return fitness
+        var machine = command?.machineCondition ?? MachineCondition()
+        machine.isBooting = systemState == .starting && now < bootDeadline
+        peer.report(.fitness(fitness, machine, at: now))
     }
 
     /// Makes the peer resign or exit if a failure of the service calls for that.
@@ -266,7 +268,7 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         case .exit(let status):
             beginShutdown(status: status, &step)
             // The probes tell the followers of the failure, which this process is about to forget.
-            if let health = command?.history.health { peer.report(.runs(health)) }
+            reportRuns(at: step.now)
             peer.probeOtherMembers(&step.peer)
         }
     }

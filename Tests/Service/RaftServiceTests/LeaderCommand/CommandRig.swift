@@ -14,6 +14,9 @@ struct CommandRig {
     var cluster = CommandRig.leader
     var command: LeaderCommand
 
+    /// Gets the events of the command's runs, which the peer does not.
+    private var placement = PlacementPolicy()
+
     /// The orders to the guard, the log events and the reaction of the latest step, in that order.
     private(set) var effects = "nothing"
 
@@ -47,6 +50,7 @@ struct CommandRig {
         let now = now
         var step = ServiceStep(peer: cluster.server.peer.beginStep(at: now, using: &generator))
         let reaction = body(&command, &cluster.server.peer, &step)
+        for event in command.history.takeEvents() { placement.handle(.run(event), placementFacts) }
         var facts: [String?] = step.actions.guardOrders.map(describe)
         for line in step.peer.output.log { facts.append("log \(line.event)") }
         effects = Rig.list(facts + [reaction.map(describe)])
@@ -72,9 +76,18 @@ struct CommandRig {
 
     var fitness: String {
         let fitness = command.fitness(on: peer, at: now)
-        return Rig.list([
-            fitness.failure.map(Self.describe), fitness.mustNotPreempt ? "must not preempt" : nil,
-        ])
+        let flag = placement.mustNotPreempt(placementFacts) ? "must not preempt" : nil
+        return Rig.list([fitness.failure.map(Self.describe), flag])
+    }
+
+    /// Whether a failure on this peer was recorded as a delay, which may have run out since.
+    var hasDelayAfterFailure: Bool {
+        let longAgo = PlacementFacts(id: peer.node.id, now: .zero)
+        return placement.mustNotPreempt(longAgo)
+    }
+
+    private var placementFacts: PlacementFacts {
+        PlacementFacts(id: peer.node.id, now: now, machine: command.machineCondition)
     }
 
     private func describe(_ order: GuardOrder) -> String {

@@ -120,7 +120,7 @@ struct HealthRuleTests {
             $0.command.passOverReason(given: $0.peer.node)?.rawValue ?? "none"
         }
         let unfit = CommandEvent {
-            $0.cluster.server.peer.report(.fitness(.unableToRunService(.check)))
+            $0.cluster.server.peer.report(.fitness(.unableToRunService(.check), at: $0.now))
         }
         reasons.expect(.restarting, [.follow, failures(on: 3, 2)], "restart")
         reasons.expect(.restarting, [.follow, failures(on: 2, 3)], "none")

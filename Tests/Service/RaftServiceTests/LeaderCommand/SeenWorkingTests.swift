@@ -13,9 +13,7 @@ struct SeenWorkingTests {
     @Test("the failback's healthy minute needs a pass at its end, unless no check runs")
     func healthyMinute() {
         // A failure that has been erased no longer delays the failback.
-        let erased = CommandStories {
-            "\($0.command.history.failback.end(on: $0.peer.node) == .zero)"
-        }
+        let erased = CommandStories { "\(!$0.hasDelayAfterFailure)" }
         let retry = CommandEvent.all(.start, .crash, .renew, .start)
         erased.expect(.checked, [retry, .pass, minute], "false")
         erased.expect(.checked, [retry, .pass, .run(59_000), .passAgain, minute], "false")

@@ -58,7 +58,7 @@ struct LeaderFailbackWait: Hashable, Sendable {
         _ runs: RecentRuns, on peer: NodeID, isLeading: Bool, longestStart: Duration,
         at now: Instant
     ) {
-        if runs == RecentRuns(lastWorkingPeer: peer) {
+        if runs.isProven(on: peer) {
             let since = workingSince ?? now
             workingSince = since
             if now - since >= max(RunHistory.healthyRunLength, longestStart) { forgetFailures() }

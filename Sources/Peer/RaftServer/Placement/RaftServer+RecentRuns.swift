@@ -10,23 +10,26 @@ package import RaftWire
 // value with its followers in a last probe, and gets it back in the replies to its first one.
 extension RaftServer {
     /// Adds this peer's failed or proven runs to those of the earlier leaders.
-    mutating func recordRuns(of health: ServiceHealth) {
+    mutating func recordRuns(_ events: [RunEvent], _ health: ServiceHealth, at now: Instant) {
         var runs = node.host.recentRuns ?? RecentRuns()
-        while recordedFailedRuns < health.failedRuns {
-            runs.recordFailure(on: node.id)
-            recordedFailedRuns += 1
-            failedTrials.recordFailure(runs)
+        for event in events {
+            if event == .failed {
+                runs.recordFailure(on: node.id)
+                node.report(.recentRuns(runs))
+            }
+            updatePlacement(.run(event), at: now)
         }
         if health.isProven, node.isLeader { runs = RecentRuns(lastWorkingPeer: node.id) }
-        // A proven run disproves a failure, and so does a missing program that has appeared.
-        if health.failure == nil { failedTrials = FailedTrialTracker() }
         node.report(.recentRuns(runs))
+        if health.failure == nil { updatePlacement(.failureDisproved, at: now) }
     }
 
     /// Returns `health` with what the runs on all machines show.
     package func addingRecentRuns(to health: ServiceHealth) -> ServiceHealth {
         var health = health
-        health.hasFailedTrial = failedTrials.hasFailedTrial
+        health.hasFailedTrial = placement.hasFailedTrial
+        // Only a run here clears the flag, so without a failback the warning would stay for ever.
+        health.hasFailedAsLeader = placement.hasFailedAsLeader && awaitsFailback
         if node.isLeader { health.recentlyFailedPeers = node.host.recentRuns?.failedPeers ?? [] }
         // The only member begins a new term at each start, so only a later term follows a restart.
         health.mayHaveFailed =
@@ -54,26 +57,29 @@ extension RaftServer {
     mutating func adoptRecentRuns(from message: Message, at now: Instant) {
         // A witness without a service may lead for a moment, and has to pass the value on.
         guard node.host.recentRuns != nil || lacksCommand else { return }
-        recordPreferredLeader(in: message)
-        let runs: RecentRuns? =
-            switch message {
-            case .appendEntries(let request)
-            where request.term >= node.durable.term && request.isEmpty:
-                request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
-            // The request of a dead leader was prepared in advance, and knows less than its
-            // heartbeats.
-            case .timeoutNow(let request)
-            where request.term == node.durable.term && !request.isLeaderDead:
-                request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
-            case .probe(let probe) where probe.term == node.durable.term: probe.recentRuns
-            case .probeReply(let reply) where node.host.recentRuns == RecentRuns(): reply.recentRuns
-            default: nil
-            }
-        guard let runs else { return }
+        if case .appendEntries(let request) = message, isPreferred(request.leader, to: node.id) {
+            updatePlacement(.preferredPeerLeads(request.leader, in: request.term), at: now)
+        }
+        guard let (runs, source) = recentRuns(in: message) else { return }
         node.report(.recentRuns(runs))
-        updateFailbackWaits(from: runs, in: message, at: now)
-        if case .appendEntries(let request) = message {
-            failedTrials.update(runs, from: request.leader, in: request.term, on: node.id)
+        updatePlacement(.recentRunsHeard(in: source), at: now)
+    }
+
+    private func recentRuns(in message: Message) -> (RecentRuns, PlacementEvent.Source)? {
+        switch message {
+        case .appendEntries(let request) where request.term >= node.durable.term && request.isEmpty:
+            let runs = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+            return (runs, .heartbeat(leader: request.leader, request.term))
+        // The request of a dead leader was prepared in advance, and knows less than its heartbeats.
+        case .timeoutNow(let request)
+        where request.term == node.durable.term && !request.isLeaderDead:
+            let runs = request.recentRuns ?? RecentRuns(lastWorkingPeer: request.leader)
+            return (runs, .handOver(leader: request.leader, request.term))
+        case .probe(let probe) where probe.term == node.durable.term:
+            return probe.recentRuns.map { ($0, .probe) }
+        case .probeReply(let reply) where node.host.recentRuns == RecentRuns():
+            return reply.recentRuns.map { ($0, .probe) }
+        default: return nil
         }
     }
 }
