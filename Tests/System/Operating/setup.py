@@ -25,6 +25,13 @@ mv /srv/app/new /srv/app/seen
 exec sleep infinity
 """
 
+# A unit whose stop lasts until the test creates /srv/stop.
+SLOW_UNIT = """\
+[Service]
+ExecStart=sleep 1d
+ExecStop=sh -c 'touch /srv/stopping; until test -e /srv/stop; do sleep 0.1; done'
+"""
+
 INIT = shlex.join(["raftctl", "init", "jobs", "db1", "db2", "--witness", "db3", "--port", "7002",
                    "--floating-ip", "10.0.1.98%eth0", "--", "/srv/my service", *WORDS])
 SITE = "raftctl init site db2 --unit site --election-timeout 300ms"
@@ -179,8 +186,7 @@ def a_failed_init_leaves_the_machine_as_it_was(setup):
 def init_acknowledges_ctrl_c_while_it_waits_for_a_unit(setup):
     host = setup.second
     unit = "/etc/systemd/system/slow.service"
-    host.write(unit, "[Service]\nExecStart=sleep 1d\n"
-                     "ExecStop=sh -c 'touch /srv/stopping; until test -e /srv/stop; do sleep 0.1; done'\n")
+    host.write(unit, SLOW_UNIT)
     host.type("systemctl daemon-reload && systemctl start slow")
     line = "raftctl init slow db2 --unit slow --port 7009"
     host.begin(line)
@@ -190,6 +196,32 @@ def init_acknowledges_ctrl_c_while_it_waits_for_a_unit(setup):
     host.write("/srv/stop", "")
     check("this machine is as it was" in host.result(line, status=1), "init is undone")
     host.type(f"systemctl is-active slow && systemctl stop slow && rm {unit} && systemctl daemon-reload")
+
+
+def finishes_after_a_hang_up(host, line):
+    """Closes the terminal while `line` waits for the unit `slow` to stop, and returns when raftctl has exited."""
+    host.type("rm -f /srv/stop /srv/stopping")
+    host.hang_up_during(f"{line}\n", lambda: host.enter("test", "-e", "/srv/stopping").returncode == 0)
+    host.write("/srv/stop", "")
+    wait(lambda: host.enter("pgrep", "-x", "raftctl").returncode == 1, f"{line} ends", 60)
+
+
+def leave_finishes_although_the_terminal_hangs_up(setup):
+    host, directory = setup.second, "/etc/systemd/system"
+    host.write(f"{directory}/slow.service", SLOW_UNIT + "[Install]\nWantedBy=multi-user.target\n")
+    init = "raftctl init slow db2 --unit slow --port 7009 --election-timeout 300ms --check-command true"
+    host.type(f"systemctl daemon-reload && {init}")
+    finishes_after_a_hang_up(host, "raftctl leave slow --undo")
+    host.type("systemctl is-active slow && systemctl is-enabled slow && test ! -e /etc/raft/slow.json")
+
+    # Because of this unit, leave keeps the gate, and says so halfway through its steps.
+    host.write(f"{directory}/eager.service", "[Unit]\nWants=slow.service\n[Service]\nExecStart=sleep 1d\n"
+                                             "[Install]\nWantedBy=multi-user.target\n")
+    host.type(f"systemctl enable --now eager && {init}")
+    finishes_after_a_hang_up(host, "raftctl leave slow")
+    host.type(f"test -e {directory}/slow.service.d/raft-slow.conf && test ! -e {directory}/raftd@slow.service.d")
+    host.type("systemctl disable --now eager && raftctl leave slow --undo && systemctl disable --now slow")
+    host.type(f"rm -r {directory}/slow.service {directory}/eager.service /var/lib/raft/slow*; systemctl daemon-reload")
 
 
 def the_only_member_returns_to_the_plain_service(setup):
@@ -282,6 +314,21 @@ def a_witness_stops_its_copy_of_a_unit(setup):
     witness.type("systemctl start app; systemctl is-active app", status=3)
 
 
+def join_finishes_although_the_terminal_hangs_up(setup):
+    first, witness = setup.first, setup.witness
+    for host in (first, witness):
+        host.write("/etc/systemd/system/slow.service", SLOW_UNIT)
+        host.write("/srv/stop", "")
+    witness.type("systemctl start slow")
+    first.type("raftctl init slow db1 --witness db3 --port 7008 --unit slow --force --election-timeout 300ms "
+               "--check-command true")
+    witness.write("/root/invitation", first.enter("raftctl", "invite", "slow").stdout)
+    finishes_after_a_hang_up(witness, "raftctl join </root/invitation")
+    witness.type("systemctl is-active raftd@slow")
+    for host in (first, witness):
+        host.type("raftctl leave slow && rm /etc/raft/slow.*")
+
+
 def the_leader_refuses_a_check_that_fails(setup):
     first, witness = setup.first, setup.witness
     said = witness.type("raftctl update app --check-command 'cat /typo'")
@@ -317,9 +364,11 @@ def a_former_unit_ends_with_its_peer(setup):
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
          a_check_that_times_out_is_answered_with_its_option, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
-         init_acknowledges_ctrl_c_while_it_waits_for_a_unit, a_killed_init_can_be_typed_again, join_checks_first,
+         init_acknowledges_ctrl_c_while_it_waits_for_a_unit, leave_finishes_although_the_terminal_hangs_up,
+         a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
-         a_witness_stops_its_copy_of_a_unit, the_leader_refuses_a_check_that_fails,
+         a_witness_stops_its_copy_of_a_unit, join_finishes_although_the_terminal_hangs_up,
+         the_leader_refuses_a_check_that_fails,
          a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]
 
 if __name__ == "__main__":

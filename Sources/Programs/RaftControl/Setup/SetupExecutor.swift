@@ -40,11 +40,18 @@ struct SetupExecutor {
     /// Performs the steps of a plan in order, and runs the plan's undo if a step fails.
     ///
     /// With `--dry-run`, it changes nothing.
+    ///
+    /// A plan outlives the operator's terminal. For example, `leave --undo` first stops the peer,
+    /// which removes the floating address and so ends an ssh connection to that address. If SIGHUP
+    /// ended the command there, nobody would start the service again. For the same reason, no step
+    /// may fail because it cannot print.
     func run(_ plan: SetupPlan) throws {
         guard !context.isDryRun else {
             for case .refuse(let reason) in plan.steps { throw CommandError(reason) }
             return
         }
+        // `init` catches SIGHUP instead, and undoes its changes.
+        if interruptionMonitor == nil { console.signals?.ignoreHangUp() }
         var undo = plan.undo
         var restoreErrors: [String] = []
         for step in plan.steps {
@@ -182,7 +189,7 @@ struct SetupExecutor {
     private func removeUnlessNeeded(_ gate: UnitGate) throws {
         let causes = try StartCauses.units(starting: gate.unit)
         guard !causes.isEmpty else { return try perform(.removeDropIn(gate.dropInPath)) }
-        try console.write(lines: [
+        try? console.write(lines: [
             "\(gate.unit) keeps its gate and cannot start here, because "
                 + "\(causes.joinedAsList(with: "and")) would start a second copy. To remove the "
                 + "gate, first mask the unit or remove that dependency, and then run:",
@@ -264,7 +271,6 @@ struct SetupExecutor {
             "mkdir -p -m 700 \(target) && find \(paths.dataDirectory)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
         )
         FileUtilities.removeIfEmpty(paths.dataDirectory)
-        // If the operator's connection has ended, the remaining steps must still run.
         try? console.write(lines: ["The former data of \(paths.name) is in \(target)."])
     }
 }
