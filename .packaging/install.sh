@@ -87,6 +87,14 @@ build() {
     if [[ -d $built && ! $built -ef $top/.build/release ]]; then ln -sfnr "$built" "$top/.build/release"; fi
 }
 
+# Fails unless the programs in directory `$1` start, which an older glibc or a mount with noexec can prevent.
+try_programs() {
+    local program
+    for program in "${programs[@]}"; do
+        "$1/$program" --version >/dev/null || refuse 69 "$1/$program cannot run on this machine; see above"
+    done
+}
+
 # Sets `from` to the directory with the programs: those of an archive are beside this script.
 find_programs() {
     local program
@@ -185,7 +193,10 @@ install_all() {
     take_nothing
     prefix=${prefix:-/usr/local}
     find_programs
+    # Otherwise, programs that cannot run here would replace those that work.
+    try_programs "$from"
     install_below "$prefix"
+    try_programs "$prefix/bin"
     say "Installed in $prefix: ${programs[*]}."
     if has_systemd; then
         add_user
@@ -200,13 +211,41 @@ install_all() {
     name_next_step
 }
 
+# Fails unless the prefix has an installation, or what an interrupted uninstall has left of one. A link does not count,
+# because /usr/local/bin may have links to the programs of another prefix.
+require_installation() {
+    local file unit advice="name the --prefix that install was given"
+    while read -r file; do
+        if [[ -f $prefix/$file && ! -L $prefix/$file ]]; then return; fi
+    done < <(installed)
+    unit=$(readlink /etc/systemd/system/raftd@.service || true)
+    if [[ $unit == */lib/systemd/system/raftd@.service ]]; then
+        advice="to remove the installation that systemd uses, run: $(printf '%q' "$me") uninstall"
+        advice+=" --prefix $(printf '%q' "${unit%/lib/systemd/system/*}")"
+    elif [[ $(dpkg-query --show --showformat '${Status}' raft 2>/dev/null) == *' installed' ]]; then
+        advice="to remove the package, run: dpkg -r raft"
+    fi
+    refuse 66 "nothing is installed in $prefix; $advice"
+}
+
+# Whether systemd finds the units of the prefix. This looks at files, because only root can ask systemd without D-Bus.
+is_known_to_systemd() {
+    [[ -d /run/systemd/system ]] || return 1
+    [[ $prefix == /usr || $prefix == /usr/local ]] ||
+        [[ /etc/systemd/system/raftd@.service -ef $prefix/lib/systemd/system/raftd@.service ]]
+}
+
 uninstall_all() {
     take_nothing
     prefix=${prefix:-/usr/local}
     local file
+    require_installation
     if has_systemd; then
         stop_units
         find /etc/systemd/system -maxdepth 1 -lname "$prefix/lib/systemd/system/raft*.service" -delete
+    elif is_known_to_systemd; then
+        # The owner of the prefix could delete the programs, but their peers would keep running.
+        refuse 73 "systemd uses the installation in $prefix; run this as root"
     fi
     while read -r file; do
         rm -f -- "$prefix/$file" || refuse 73 "$prefix/$file cannot be removed; run this as root"

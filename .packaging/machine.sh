@@ -113,7 +113,7 @@ warn_of_earlier() {
         printf 'Warning: systemd uses %s, not the unit of this version.\n' "$unit"
     fi
     for path in /usr/local/bin/{raftd,raftctl,raftsim}; do
-        [[ $prefix != /usr/local && -e $path ]] || continue
+        [[ $prefix != /usr/local && -e $path && ! $path -ef $prefix/bin/${path##*/} ]] || continue
         printf 'Warning: the shell finds %s before %s.\n' "$path" "$prefix/bin/${path##*/}"
     done
     for path in /var/lib/raft/*/identity; do

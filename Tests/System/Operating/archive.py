@@ -109,10 +109,28 @@ def the_installer_does_not_mention_sudo_otherwise(checkout):
     check(not any("sudo" in output for output in outputs), outputs)
 
 
+def programs_that_cannot_run_do_not_replace_those_that_work(checkout):
+    checkout.install()
+    checkout.write_script(".build/release/raftd", "echo GLIBC_2.38 not found >&2; exit 1")
+    done = checkout.run("./run-cluster.sh", "install", "--prefix", checkout.prefix, status=69)
+    check("GLIBC_2.38" in done.stderr and "Installed" not in done.stdout, done)
+    checkout.run(checkout.prefix / "bin/raftd")
+
+
+def an_interrupted_uninstall_can_be_repeated(checkout):
+    checkout.install()
+    (checkout.prefix / "bin/raftd").unlink()
+    checkout.run("./run-cluster.sh", "uninstall", "--prefix", checkout.prefix)
+    check(not any(path.is_file() for path in checkout.prefix.rglob("*")), "files are left")
+    done = checkout.run("./run-cluster.sh", "uninstall", "--prefix", checkout.prefix, status=66)
+    check(f"nothing is installed in {checkout.prefix}" in done.stderr and not done.stdout, done)
+
+
 def main():
     for test in (the_package_is_an_archive_without_dpkg, a_debian_package_is_refused_before_the_build_without_dpkg,
                  the_package_is_a_debian_package_with_dpkg, the_installer_warns_if_sudo_does_not_find_the_programs,
-                 the_installer_does_not_mention_sudo_otherwise, a_checkout_without_run_bits_makes_a_package):
+                 the_installer_does_not_mention_sudo_otherwise, a_checkout_without_run_bits_makes_a_package,
+                 programs_that_cannot_run_do_not_replace_those_that_work, an_interrupted_uninstall_can_be_repeated):
         with tempfile.TemporaryDirectory() as directory:
             test(Checkout(directory))
         print(test.__name__.replace("_", " "))

@@ -19,8 +19,8 @@ from systemd import CONFIG, call, check, enabled, main, show, wait, write
 BUILT = "/srv/built"
 
 
-def install(*arguments, script="/test/install.sh"):
-    return call("bash", script, *arguments)
+def install(*arguments, script="/test/install.sh", status=0):
+    return call("bash", script, *arguments, status=status)
 
 
 def leads(prefix="/usr"):
@@ -46,6 +46,33 @@ def is_installed_anywhere():
         left = [os.path.join(place, name) for top in (prefix, "/etc/systemd", "/etc/fish")
                 for place, _, names in os.walk(top) for name in names if "raft" in name]
         check(not left, f"left: {left}")
+
+
+def uninstall_refuses_to_leave_the_peer_running():
+    """The prefix belongs to a user, and the programs are linked into /usr/local/bin, as the manual advises."""
+    install("install", "--from", BUILT, "--prefix", "/opt/raft")
+    call("sh", "-c", "ln -s /opt/raft/bin/raft* /usr/local/bin && chown -R nobody /opt/raft")
+    said = install("install", "--from", BUILT, "--prefix", "/opt/raft")
+    check("the shell finds" not in said, said)
+    call("systemctl", "start", "raftd@test")
+    shutil.copytree("/test", "/srv/archive")
+    call("chmod", "-R", "a+rX", "/srv/archive")
+    said = call("runuser", "-u", "nobody", "--", "bash", "/srv/archive/install.sh", "uninstall", "--prefix",
+                "/opt/raft", status=73)
+    check("run this as root" in said, said)
+    said = install("uninstall", status=66)
+    check("nothing is installed in /usr/local" in said and "Removed" not in said, said)
+    leads("/usr/local")
+    call("bash", "-c", said.partition("run: ")[2])
+    check(show("ActiveState") == "inactive" and not os.listdir("/opt/raft/bin"), "the advice removes the installation")
+    call("sh", "-c", "rm /usr/local/bin/raft*")
+
+
+def install_fails_where_no_program_can_run():
+    call("mount", "--mkdir", "-t", "tmpfs", "-o", "noexec", "tmpfs", "/opt/noexec")
+    said = install("install", "--from", BUILT, "--prefix", "/opt/noexec", status=69)
+    check("/opt/noexec/bin/raftd cannot run" in said and "Installed" not in said, said)
+    call("umount", "/opt/noexec")
 
 
 def restarts_only_the_running_server(upgrade, prefix, server, stopped):
@@ -171,13 +198,15 @@ def leaves_other_units_alone():
           "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
     call("systemctl", "daemon-reload")
     call("systemctl", "enable", "--now", "raftd@own")
+    check("run: dpkg -r raft" in install("uninstall", status=66), "install.sh does not claim to remove the package")
     call("dpkg", "-r", "raft")
     check(show("ActiveState", "raftd@own") == "active", "the unit of somebody else runs")
     check([os.path.basename(path) for path in enabled()] == ["raftd@own.service"], f"enabled: {enabled()}")
     wait(lambda: show("ActiveState") == "inactive", "the package's own unit is stopped")
 
 
-TESTS = [is_installed_anywhere, a_second_installation_restarts_raftctl_serve,
+TESTS = [is_installed_anywhere, uninstall_refuses_to_leave_the_peer_running, install_fails_where_no_program_can_run,
+         a_second_installation_restarts_raftctl_serve,
          is_installed_where_the_group_exists_without_its_user, is_built_by_the_owner_of_the_sources,
          is_upgraded_from_a_unit_of_ones_own, tells_of_votes_that_were_left_elsewhere,
          tells_what_the_unit_cannot_read, an_upgrade_restarts_raftctl_serve, leaves_other_units_alone]
