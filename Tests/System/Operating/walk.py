@@ -378,6 +378,20 @@ def switch_keys_on_and_upgrade(walk):
     serves_once(walk)
 
 
+def upgrade_beside_the_old_package(walk):
+    """The shell lists version 100.9 after 100.10, so dpkg gets the old package last."""
+    leader = walk.leader()
+    host = next(host for host in walk.hosts if host is not leader)
+    host.type("dpkg-deb -R raft_1_all.deb files && rm raft_1_all.deb")
+    for version in ("100.9", "100.10"):
+        host.type(f"sed -i 's/^Version: .*/Version: {version}/' files/DEBIAN/control && dpkg-deb -Znone -b files .")
+    host.type("dpkg -i raft_100.9_*.deb")
+    said = walk.type(host, "Upgrade raft")
+    check(host.type("dpkg-query --show raft").split() == ["raft", "100.10"], said)
+    check(said.endswith(host.type("raftd --version")), said)
+    serves_once(walk)
+
+
 def move_and_prefer_a_peer(walk):
     leader = walk.leader()
     moved = next(host for host in walk.hosts if host is not leader)
@@ -396,7 +410,7 @@ STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, anot
          three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
          deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, replace_a_disk,
          two_are_down, both_are_back, the_plain_service, write_the_files, switch_keys_on_and_upgrade,
-         move_and_prefer_a_peer]
+         upgrade_beside_the_old_package, move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))
