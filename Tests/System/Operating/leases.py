@@ -155,6 +155,13 @@ def a_plain_dnsmasq_keeps_the_leases(site):
     said = first.type("\n".join(site.manual.commands(WAY_BACK)), status=1)
     check("dhcp is removed, but" in said, said)
     first.write("/etc/dnsmasq.conf", DHCP_RANGE)
+    # If a gate is left, systemd skips the start without an error.
+    gate = "/etc/systemd/system/dnsmasq.service.d/raft-old.conf"
+    first.write(gate, "[Unit]\nConditionPathExists=/run/raft/old/dnsmasq.service.gate\n")
+    first.type("systemctl daemon-reload")
+    said = first.type("\n".join(site.manual.commands(WAY_BACK)), status=3)
+    check("runs without the cluster" not in said, said)
+    first.type(f"rm {gate} && systemctl daemon-reload")
     said = site.type(first, WAY_BACK)
     check("dnsmasq runs without the cluster." in said, said)
     wait(lambda: f"Address: {site.leases['laptop']}\n" in look_up("laptop", first.address), "db1 knows the lease", 30)
