@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Runs the scripts of "Run a service that has data" with stubs that fail, hang or print nothing at a chosen call.
+"""Runs the scripts of the manual's recipes with stubs that fail, hang or print nothing at a chosen call.
 
 usage: recipe_scripts.py
 
-data.py and leases.py run the same scripts with the real programs.
+data.py and leases.py run those for Redis and dnsmasq with the real programs.
 """
 
 import json
@@ -33,8 +33,8 @@ esac
 """
 
 
-def block(holding):
-    [text] = [text for _, _, text in samples.blocks(samples.MANUAL / "Data.md") if holding in text]
+def block(holding, page="Data.md"):
+    [text] = [text for _, _, text in samples.blocks(samples.MANUAL / page) if holding in text]
     return text
 
 
@@ -123,6 +123,22 @@ class Leases(unittest.TestCase):
     def test_a_failed_export_does_not_look_like_an_empty_store(self):
         done, _ = self.load("exit 75")
         self.assertEqual(done.returncode, 75)
+
+
+class Certificates(unittest.TestCase):
+    def share(self, **failures):
+        """Runs the script on db1. Returns its status, and the machines to which it has tried to copy."""
+        stubs = {"hostname": {"": "echo db1"}, "systemctl": {}, "rsync": {}, "ssh": {}}
+        done, calls = run(block("rsync -a", "Jobs.md"), stubs | failures)
+        return done.returncode, [call.split()[-1].partition(":")[0] for call in calls if call.startswith("rsync")]
+
+    def test_both_other_machines_get_the_certificate(self):
+        self.assertEqual(self.share(), (0, ["db2", "db3"]))
+
+    def test_a_machine_that_misses_the_certificate_fails_the_script_but_does_not_end_it(self):
+        for program, part in (("systemctl", "reload"), ("rsync", "db2"), ("ssh", "db2")):
+            with self.subTest(program):
+                self.assertEqual(self.share(**{program: {part: FAIL}}), (1, ["db2", "db3"]))
 
 
 if __name__ == "__main__":
