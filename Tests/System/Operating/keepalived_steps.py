@@ -5,6 +5,8 @@ import re
 
 from risky_blocks import SWITCH, WAY_BACK, samples, sections
 
+PAGES = "Keepalived.md", "KeepalivedSetups.md"
+
 TWO_SERVERS, ACTIVE_ACTIVE, VMAC, UNIT, RECOVERY = FEATURES = (
     "two servers", "active/active", "use_vmac", "--unit", "recovery")
 
@@ -15,9 +17,12 @@ HAND_OVER_TO_KEEPALIVED = WAY_BACK, 4
 
 @functools.cache
 def steps(section):
-    """Returns the text of each step of a section under its number."""
-    parts = re.split(r"^\*\*(\d+)\. ", sections(samples.MANUAL / "ComingFrom.md")[section], flags=re.MULTILINE)
-    found = {int(number): text for number, text in zip(parts[1::2], parts[2::2], strict=True)}
+    """Returns the text of each step of a section under its number, with what the second page adds to that step."""
+    found = {}
+    for page in PAGES:
+        parts = re.split(r"^\*\*(\d+)\. ", sections(samples.MANUAL / page)[section], flags=re.MULTILINE)
+        for number, text in zip(map(int, parts[1::2]), parts[2::2], strict=True):
+            found[number] = found.get(number, "") + text
     assert found, f"{section} has no numbered steps"
     return found
 
