@@ -185,6 +185,12 @@ def all_passages():
     return [passage for section, setups in SETUPS.items() for setup in setups for passage in passages(section, setup)]
 
 
+def passages_of(wanted):
+    found = [passage for passage in all_passages() if passage.step == wanted]
+    assert found, f"no setup types {wanted}"
+    return found
+
+
 def programs_on(machine, state, fact="active"):
     """Returns which of keepalived and raftd are active, or enabled, on a machine."""
     return [program for program in ("keepalived", "raftd")
@@ -243,6 +249,22 @@ class KeepalivedSteps(unittest.TestCase):
                     for name in ["db2"] if TWO_SERVERS in passage.setup else ["db2", "db3"]:
                         machines.paste(f"{command}\n", machine=name)
                     self.assertEqual(differences(files_with_keepalived(passage.setup), machines.state()), [])
+
+    def test_the_hand_over_to_raft_changes_nothing_while_keepalived_may_run_on_another_server(self):
+        faults = {"db2/units/keepalived.active": ""}, {"db3/units/keepalived.active": ""}, {"db2/down": ""}
+        for passage, fault in itertools.product(passages_of(HAND_OVER_TO_RAFT), faults):
+            with self.subTest(passage.name, fault=fault), Machines(passage.before | fault) as machines:
+                outcome = machines.paste(passage.text)
+                self.assertEqual(differences(passage.before | fault, machines.state()), [])
+                self.assertEqual(outcome.status, 1)
+                self.assertIn("Repeat step 2.", outcome.output)
+
+    def test_keepalived_goes_on_serving_if_the_cluster_exists_but_is_stopped(self):
+        for passage in passages_of(HAND_OVER_TO_RAFT):
+            files = passage.before | {"db1/etc/raft/web.json": "settings\n"}
+            with self.subTest(passage.name), Machines(files) as machines:
+                self.assertEqual(machines.paste(passage.text).status, 1)
+                self.assertEqual(differences(files, machines.state()), [])
 
     def test_the_way_back_changes_nothing_while_one_cluster_has_not_shrunk(self):
         for cluster in "web", "web2":

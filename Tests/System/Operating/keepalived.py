@@ -174,9 +174,15 @@ def run_keepalived(site):
     return site.measure()
 
 
-def keepalived_outlasts_a_refused_check(site):
+def the_hand_over_refuses_while_keepalived_runs_elsewhere(site):
     first = site.hosts[0]
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
+    said = first.type(step(*HAND_OVER_TO_RAFT), status=1)
+    check("Repeat step 2." in said and running(first, "keepalived", "raftd@web") == ["keepalived"], said)
+
+
+def keepalived_outlasts_a_refused_check(site):
+    first = site.hosts[0]
     said = site.follow(SWITCH, (1, 2))
     check("Ready." in said and "Stopped." in said, said)
     said = first.type(step(*HAND_OVER_TO_RAFT).replace("curl -fsS localhost", "false"), status=1)
@@ -305,8 +311,9 @@ def the_way_back_from_two_clusters_outlives_its_connection(site):
     site.client.hears(lambda name: name == "db1", "db1 answers the client")
 
 
-STEPS = [run_keepalived, keepalived_outlasts_a_refused_check, type_the_recipe, run_raftd, add_the_mail_hook,
-         the_address_passes_over_a_dead_spare, go_back_to_keepalived,
+STEPS = [run_keepalived, the_hand_over_refuses_while_keepalived_runs_elsewhere, keepalived_outlasts_a_refused_check,
+         type_the_recipe, run_raftd, add_the_mail_hook, the_address_passes_over_a_dead_spare,
+         go_back_to_keepalived,
          a_failed_switch_to_a_unit_leaves_the_server_running, the_switch_to_a_unit_outlives_its_connection,
          keepalived_returns_although_leave_cannot_start_the_unit, a_failed_second_init_gives_both_addresses_back,
          switch_two_addresses_with_a_witness, the_way_back_from_two_clusters_outlives_its_connection]

@@ -65,6 +65,21 @@ systemctl() {
     esac
 }
 
+is_any_active() {
+    for unit; do [ ! -e "units/$unit.active" ] || return 0; done
+    return 1
+}
+
+# The unit of a keepalived whose package was removed starts without an error, but has no process.
+runs_keepalived() { [ -e units/keepalived.active ] && [ ! -e keepalived-is-removed ]; }
+
+is_master() { runs_keepalived && [ ! -e keepalived-is-in-fault ]; }
+
+addresses() {
+    if is_master || [ -e units/raftd@web.active ]; then echo "inet 10.0.1.99/24"; fi
+    if is_master || [ -e units/raftd@web2.active ]; then echo "inet 10.0.1.98/24"; fi
+}
+
 # Reads a cluster's file into $settings, and fails if it is missing or has a typo.
 is_valid() { [ -e "etc/raft/$1.json" ] && read -r settings <"etc/raft/$1.json" && [ "$settings" != typo ]; }
 
@@ -129,8 +144,12 @@ case $call in
 "raftd --config "*) exec "$REAL/sleep" 90 ;;
 "ssh "*) ssh "$@" ;;
 # These calls only ask a question, so their exit status is an answer and not a failure.
-"systemctl is-active "*) [ -e "units/${call##* }.active" ] ;;
-"ip address") [ -e units/keepalived.active ] && echo "inet 10.0.1.99/24" ;;
+"systemctl is-active "*) is_any_active "$@" ;;
+"systemctl show "* | "sleep "* | "raftctl --version") ;;
+"pidof keepalived") runs_keepalived ;;
+"journalctl "*) is_master && printf '(%s) Entering MASTER STATE\n' web1 web2 ;;
+"ip address") addresses ;;
+"raftctl --cluster web wait" | "raftctl --cluster web2 wait") [ -e "units/raftd@$2.active" ] ;;
 "raftctl update web" | "raftctl update web2") [ -e "etc/raft/$2.json" ] ;;
 *)
     record_call
