@@ -266,6 +266,22 @@ class KeepalivedSteps(unittest.TestCase):
                 self.assertEqual(machines.paste(passage.text).status, 1)
                 self.assertEqual(differences(files, machines.state()), [])
 
+    def test_raft_goes_on_serving_until_a_broken_keepalived_is_repaired(self):
+        faults = ({"db1/keepalived-is-removed": ""}, {"db1/keepalived-is-in-fault": ""},
+                  {"db1/etc/keepalived/keepalived.conf": "10.0.1.97/24\n"})
+        for passage, fault in itertools.product(passages_of(HAND_OVER_TO_KEEPALIVED), faults):
+            with self.subTest(passage.name, fault=fault), Machines(passage.before | fault) as machines:
+                outcome = machines.paste(passage.text)
+                self.assertEqual(differences(passage.before | fault, machines.state()), [])
+                self.assertEqual(outcome.status, 1)
+                self.assertIn("raft stays", outcome.output)
+
+    def test_a_spare_without_a_keepalived_process_is_not_announced(self):
+        for passage in passages_of((WAY_BACK, 5)):
+            with self.subTest(passage.name), Machines(passage.before | {"db2/keepalived-is-removed": ""}) as machines:
+                self.assertIn("db2", passage.outcome.output)
+                self.assertNotIn("db2", machines.paste(passage.text).output)
+
     def test_the_way_back_changes_nothing_while_one_cluster_has_not_shrunk(self):
         for cluster in "web", "web2":
             files = files_with_raft([ACTIVE_ACTIVE]) | {f"db1/one-of-several.{cluster}": ""}

@@ -238,17 +238,29 @@ def the_address_passes_over_a_dead_spare(site):
     check(not site.watch.doubles, f"on two machines at once: {site.watch.doubles}")
 
 
-def go_back_to_keepalived(site):
+def raft_outlasts_a_broken_keepalived(site):
     first = site.hosts[0]
     site.start_haproxy()
     wait(lambda: "health check fails" not in site.cron_output(), "all checks pass again", 30)
     said = first.type(step(*HAND_OVER_TO_KEEPALIVED), status=1)
     check("one of several members" in said and running(first, "keepalived", "raftd@web") == ["raftd@web"], said)
+    said = site.follow(WAY_BACK, (2, 3, 3))
+    check(said.count("db3 has left.") == 2, said)
+    # With an empty file, systemd skips keepalived's unit and reports no error.
+    first.type("mv /etc/keepalived/keepalived.conf /etc/keepalived/web.conf && touch /etc/keepalived/keepalived.conf")
+    said = first.type(step(*HAND_OVER_TO_KEEPALIVED), status=1)
+    check("raft stays" in said and running(first, "keepalived", "raftd@web") == ["raftd@web"], said)
+    check(site.settles() is first, "db1 still serves")
+    first.type("mv /etc/keepalived/web.conf /etc/keepalived/keepalived.conf")
+
+
+def go_back_to_keepalived(site):
+    first = site.hosts[0]
     # keepalived makes no promise that an address is never on two machines.
     site.watch.exclusive = ()
-    said = site.follow(WAY_BACK, (2, 3, 3, 4, 4, 5))
-    check(said.count("db3 has left.") == said.count("keepalived has taken over.") == 2, said)
-    check("db2 is a spare." in said and "db3 is a spare." in said, said)
+    said = site.follow(WAY_BACK, (4, 4, 5))
+    check(said.count("keepalived has taken over.") == 2, said)
+    check("keepalived runs on db2." in said and "keepalived runs on db3." in said, said)
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
 
 
@@ -276,7 +288,13 @@ def the_switch_to_a_unit_outlives_its_connection(site):
 
 def keepalived_returns_although_leave_cannot_start_the_unit(site):
     first = site.hosts[0]
+    # keepalived often brings the address back before `leave` starts HAProxy. With this drop-in, `leave` always fails.
+    drop_in = "/etc/systemd/system/haproxy.service.d/late.conf"
+    condition = "systemctl is-active raftd@web || systemctl is-enabled keepalived"
+    first.write(drop_in, f"[Service]\nExecStartPre=sh -c '{condition}'\n")
+    first.type("systemctl daemon-reload")
     said = site.follow(WAY_BACK, (2, 3, 4), [UNIT])
+    first.type(f"rm {drop_in} && systemctl daemon-reload")
     check("web is removed, but" in said and "keepalived has taken over." in said, said)
     check(site.settles() is first and not running(first, "raftd@web"), "keepalived serves on db1")
 
@@ -300,7 +318,8 @@ def switch_two_addresses_with_a_witness(site):
 
 def the_way_back_from_two_clusters_outlives_its_connection(site):
     site.follow(WAY_BACK, (2, 3), TWO_ADDRESSES)
-    programs = site.hang_up_during(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES), lambda: not site.holders(ADDRESS))
+    programs = site.hang_up_during(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES),
+                                   lambda: running(site.hosts[0], "keepalived"))
     check(programs == ["keepalived"], f"db1 runs {programs}")
     left = site.hosts[0].type("ls /etc/raft")
     check("web" not in left, f"db1 still has {left}")
@@ -313,7 +332,7 @@ def the_way_back_from_two_clusters_outlives_its_connection(site):
 
 STEPS = [run_keepalived, the_hand_over_refuses_while_keepalived_runs_elsewhere, keepalived_outlasts_a_refused_check,
          type_the_recipe, run_raftd, add_the_mail_hook, the_address_passes_over_a_dead_spare,
-         go_back_to_keepalived,
+         raft_outlasts_a_broken_keepalived, go_back_to_keepalived,
          a_failed_switch_to_a_unit_leaves_the_server_running, the_switch_to_a_unit_outlives_its_connection,
          keepalived_returns_although_leave_cannot_start_the_unit, a_failed_second_init_gives_both_addresses_back,
          switch_two_addresses_with_a_witness, the_way_back_from_two_clusters_outlives_its_connection]

@@ -60,6 +60,7 @@ def files_with_raft(setup):
     """Returns the state of the machines on the way back to keepalived, when the clusters have shrunk to db1."""
     files = {path: text for name in MACHINES for cluster in clusters(setup)
              for path, text in member(name, cluster).items()}
+    files["db1/etc/keepalived/keepalived.conf"] = "10.0.1.99/24\n10.0.1.98/24\n"
     files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else {}
     return files | ({"db1/recovered": ""} if RECOVERY in setup else {})
 
