@@ -62,7 +62,6 @@ warn_of_gates() {
             # systemd cannot mask a unit whose own file is where the mask belongs.
             if [[ -f ${path%.d/*} ]]; then printf '  mv %q %q\n' "${path%.d/*}" "${path%.d/*}.unused"; fi
             printf '  systemctl mask %q && rm %q && systemctl daemon-reload\n' "$unit" "$path"
-            continue
         fi
         # init and join have disabled the unit. A generated one, such as Podman's, cannot be enabled and needs no link.
         start='enable --now'

@@ -177,14 +177,18 @@ extension SetupCommandTests {
                     /etc/raft and /var/lib/raft/demo stay.
                     Stopped pod.service.
                     It still counts as a member, and no other one answers.
+                    So that the service cannot run twice, app.service and pod.service cannot \
+                    start here. Once no other machine runs the service, you can free it with:
+                      rm /etc/systemd/system/app.service.d/raft-demo.conf && \
+                    rm /etc/systemd/system/pod.service.d/raft-demo.conf && \
+                    systemctl daemon-reload && systemctl enable --now app.service && \
+                    systemctl start pod.service
                     $ systemctl disable --now raftd@demo.service
                     $ systemctl stop app.service
                     $ systemctl disable app.service
                     $ systemctl stop pod.service
                     $ systemctl daemon-reload
-                    - /etc/systemd/system/app.service.d/raft-demo.conf
                     - /etc/systemd/system/multi-user.target.wants/raftd@demo.service
-                    - /etc/systemd/system/pod.service.d/raft-demo.conf
                     - /etc/systemd/system/raftd@demo.service.d/50-raftctl.conf
                     """)
             verify(
@@ -203,9 +207,14 @@ extension SetupCommandTests {
                     pod.service stays stopped.
                     $ systemctl stop raftd@demo.service
                     $ systemctl disable --now raftd@demo.service
+                    $ systemctl stop app.service
+                    $ systemctl disable app.service
+                    $ systemctl stop pod.service
                     $ systemctl daemon-reload
                     - /etc/raft/demo.json
                     - /etc/raft/demo.setup
+                    - /etc/systemd/system/app.service.d/raft-demo.conf
+                    - /etc/systemd/system/pod.service.d/raft-demo.conf
                     - /var/lib/raft/demo/identity
                     """)
         }

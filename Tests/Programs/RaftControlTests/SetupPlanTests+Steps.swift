@@ -90,7 +90,7 @@ extension SetupPlanTests {
 
         var left = old
         left.serviceArguments = initRequest.service.raftdArguments
-        #expect(notes(in: .leaving(on: facts)) == [left])
+        #expect(notes(in: .leaving(isOnlyMember: true, on: facts)) == [left])
 
         // The installed files can differ from the invitation's, for example if a unit has an alias.
         var joined = updated
@@ -187,10 +187,10 @@ extension SetupPlanTests {
     func leaveAnnouncement() throws {
         var facts = try member()
         let announcement = SetupStep.announce("waiting for the service to stop")
-        #expect(isOrdered([announcement, .disablePeer], in: .leaving(on: facts)))
+        #expect(isOrdered([announcement, .disablePeer], in: .leaving(isOnlyMember: true, on: facts)))
         facts.gatedUnits = []
         verify(
-            outline(.leaving(on: facts)),
+            outline(.leaving(isOnlyMember: true, on: facts)),
             are: """
                 write /etc/raft/web.setup
                 stop and disable raftd@web.service

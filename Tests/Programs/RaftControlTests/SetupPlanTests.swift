@@ -190,7 +190,7 @@ struct SetupPlanTests {
     func leaving() throws {
         let facts = try member()
         for plan in [
-            SetupPlan.leaving(on: facts),
+            SetupPlan.leaving(isOnlyMember: true, on: facts),
             .leavingAndRestoringUnits([app], isLastMember: false, on: facts),
         ] {
             let order: [SetupStep] = [
@@ -377,7 +377,7 @@ struct SetupPlanTests {
         var facts = try member()
         facts.unitFileKinds[app] = .linked(from: "/opt/app.service")
         verify(
-            preview(.leaving(on: facts)),
+            preview(.leaving(isOnlyMember: true, on: facts)),
             are: """
                 write /etc/raft/web.setup
                 stop and disable raftd@web.service
@@ -392,11 +392,9 @@ struct SetupPlanTests {
         facts.unitFileKinds[app] = .unavailable
         facts.configuredService = try ServiceDefinition([])
         verify(
-            preview(.leaving(on: facts)),
+            preview(.leaving(isOnlyMember: false, on: facts)),
             are: """
                 stop and disable raftd@web.service
-                remove app.service.d/raft-web.conf, unless another unit still starts \
-                app.service
                 remove raftd@web.service.d/50-raftctl.conf
                 reload systemd
                 """)

@@ -325,8 +325,19 @@ def join_finishes_although_the_terminal_hangs_up(setup):
     witness.write("/root/invitation", first.enter("raftctl", "invite", "slow").stdout)
     finishes_after_a_hang_up(witness, "raftctl join </root/invitation")
     witness.type("systemctl is-active raftd@slow")
-    for host in (first, witness):
-        host.type("raftctl leave slow && rm /etc/raft/slow.*")
+
+
+def leave_keeps_the_gate_and_says_how_to_free_the_unit(setup):
+    first, witness = setup.first, setup.witness
+    first.type("raftctl --cluster slow members --wait")
+    for _ in range(2):
+        joins(witness, first.enter("raftctl", "invite", "slow").stdout)
+        said = witness.type("raftctl leave slow")
+        witness.type("systemctl restart slow; systemctl is-active slow", status=3)
+    refuses(witness, "raftctl init new db3 --port 7010 --unit slow", "run: rm /etc/systemd/system/slow.service.d/")
+    witness.type(said.strip().splitlines()[-1])
+    witness.type("systemctl is-active slow && rm /etc/raft/slow.*")
+    first.type("raftctl leave slow && rm /etc/raft/slow.*")
 
 
 def the_leader_refuses_a_check_that_fails(setup):
@@ -368,7 +379,7 @@ STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_
          a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
          a_witness_stops_its_copy_of_a_unit, join_finishes_although_the_terminal_hangs_up,
-         the_leader_refuses_a_check_that_fails,
+         leave_keeps_the_gate_and_says_how_to_free_the_unit, the_leader_refuses_a_check_that_fails,
          a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]
 
 if __name__ == "__main__":

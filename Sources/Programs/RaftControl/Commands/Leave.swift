@@ -23,10 +23,10 @@ extension Command {
             "leave", "stop and disable this machine's peer",
             explanation: """
                 Takes this machine out of service. It stops and disables raftd@NAME and the units of
-                the service, and removes the drop-ins that init or join wrote. If this machine is
-                the leader, it hands over first. The cluster file, the key and the data stay, so the
-                machine can join again. If another unit would still start the service, the drop-in
-                that prevents this stays too.
+                the service. If this machine is the leader, it hands over first. The cluster file,
+                the key and the data stay, so the machine can join again. Unless this machine is the
+                only member, each unit also keeps its gate, the drop-in that keeps it from starting
+                here, and leave prints the command that frees it.
 
                 The peer still counts as a member until you remove it from the cluster file on the
                 other machines, and leave tells you how. In a cluster of two, change the files
@@ -34,11 +34,12 @@ extension Command {
 
                 Use --undo to go back to a machine without the cluster. On the only remaining
                 member, it enables and starts the service's units again. On a machine that is no
-                longer a member, it leaves them stopped. If this machine is still one of several
-                members, or is a clone whose original still answers, it changes nothing and exits
-                with 1. If no peer runs here, and the member's name or address leads to another
-                machine, this may be a clone too. The units then stay stopped, and leave prints the
-                command that starts them.
+                longer a member, it leaves them stopped, and removes each gate unless another unit
+                would start the service. If this machine is still one of several members, or is a
+                clone whose original still answers, it changes nothing and exits with 1. If no peer
+                runs here, and the member's name or address leads to another machine, this may be a
+                clone too. The units then stay stopped, and leave prints the command that starts
+                them.
                 """,
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
@@ -134,7 +135,26 @@ extension SetupExecutor {
                 ? "Another machine runs this peer, so the other machines need nothing."
                 : installation.installedState.adviceAfterLeaving(view)
         }
-        return try run(.leaving(on: facts), thenPrint: lines + [advice])
+        let isOnlyMember = !isCopy && installation.installedState.isOnlyMember(consulting: view)
+        return try run(
+            .leaving(isOnlyMember: isOnlyMember, on: facts),
+            thenPrint: lines + [advice] + (isOnlyMember ? [] : linesAboutKeptGates(on: facts)))
+    }
+
+    /// Returns the lines that say which units have kept their gates, and how to free them.
+    private func linesAboutKeptGates(on facts: MachineFacts) -> [String] {
+        guard !facts.gatedUnits.isEmpty else { return [] }
+        // A unit that is no longer part of the service can have a gate too, and must not be started.
+        let noted = try? ServiceDefinition(installation.installedState.note?.serviceArguments ?? [])
+        let units = (noted?.resolvingUnitAliases.options.units ?? []).filter {
+            facts.gatedUnits.contains($0) && facts.unitFileKinds[$0] != .unavailable
+        }
+        let names = facts.gatedUnits.map(\.description).joinedAsList(with: "and")
+        return [
+            "So that the service cannot run twice, \(names) cannot start here. Once no other "
+                + "machine runs the service, you can free it with:",
+            "  \(commandToRestore(units, on: facts))",
+        ]
     }
 
     /// Runs `leave --undo`, which removes the cluster from this machine.
@@ -154,7 +174,7 @@ extension SetupExecutor {
             (configured
             ?? ServiceDefinition(installedState.note?.serviceArguments ?? []).resolvingUnitAliases)
             .options
-        let isOnlyMember = installedState.currentMembers(consulting: view) == [installedState.owner]
+        let isOnlyMember = installedState.isOnlyMember(consulting: view)
         let isLastMember = isOnlyMember && possibleOriginal == nil
         let facts = try installation.readMachineFacts(
             cluster: cluster, units: serviceArguments.units)
@@ -187,9 +207,9 @@ extension SetupExecutor {
 
     /// Returns a command line that enables and starts units that `leave` has stopped.
     ///
-    /// It first removes any gate that `leave` has had to keep.
+    /// It first removes any gate that `leave` has kept.
     private func commandToRestore(_ units: [UnitName], on facts: MachineFacts) -> String {
-        let gates = units.map(facts.gateDropInPath).filter { FileUtilities.exists($0) }
+        let gates = facts.gatedUnits.map(facts.gateDropInPath).filter { FileUtilities.exists($0) }
         var commands = gates.map { "rm \($0.shellQuoted)" }
         if !gates.isEmpty { commands.append("systemctl daemon-reload") }
         for unit in units {

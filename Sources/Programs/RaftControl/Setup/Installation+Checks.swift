@@ -48,7 +48,9 @@ extension Installation {
         // A unit with the gates of two clusters could only run while the same machine leads both
         // clusters.
         for unit in units {
-            if let other = clusterControlling(unit, otherThan: configuration.cluster) {
+            if let other = clusterControlling(unit, otherThan: configuration.cluster),
+                !SetupPaths(name: other).hasLeft
+            {
                 throw CommandError("\(unit) belongs to the cluster \(other) already")
             }
             let gated = try GatedUnit(unit, cluster: configuration.cluster)

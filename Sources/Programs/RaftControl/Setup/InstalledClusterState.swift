@@ -27,6 +27,9 @@ struct SetupPaths {
     /// precedence.
     var dropIn: String { "/etc/systemd/system/\(peerUnit).d/\(PeerUnit.setupDropInName)" }
 
+    /// Whether `raftctl leave` has removed the peer's drop-in, and kept the cluster's files.
+    var hasLeft: Bool { FileUtilities.exists(note) && !FileUtilities.exists(dropIn) }
+
     /// The path of a temporary systemd drop-in that keeps the peer's `User=` unchanged until the
     /// peer restarts.
     var dropInUntilRestart: String { "/run/systemd/system/\(peerUnit).d/60-until-restart.conf" }
@@ -142,11 +145,15 @@ struct InstalledClusterState {
         return voters
     }
 
+    func isOnlyMember(consulting view: ClusterView?) -> Bool {
+        currentMembers(consulting: view) == [owner]
+    }
+
     /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
     /// may run.
     func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool, hasUnits: Bool) -> String? {
         guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
-        guard currentMembers(consulting: view) == [owner] else {
+        guard isOnlyMember(consulting: view) else {
             // The advice names no bare `leave --undo`, because the caller may be a script that gives
             // the floating address to another program afterwards.
             return

@@ -64,7 +64,7 @@ extension SetupPlan {
             let reason = "other machines have joined \(paths.name), so it stays; see raftctl update"
             return SetupPlan(steps: [.writeNote(note), .refuse(reason)])
         }
-        var steps = uninstallSteps(on: facts, keeping: facts.gatedUnits, endsCluster: true)
+        var steps = uninstallSteps(on: facts, keeping: facts.gatedUnits, gates: .remove)
         if let commands = note.undoCommands {
             steps += commands.map(SetupStep.runUndoCommand)
         } else {

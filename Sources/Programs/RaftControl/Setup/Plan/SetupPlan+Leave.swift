@@ -2,12 +2,24 @@ internal import RaftResources
 
 // After a failed `leave`, the operator runs the command again, so these plans have no undo.
 extension SetupPlan {
+    /// What happens to the gates of the service's units when the peer is uninstalled.
+    enum GateDisposal {
+        case keep
+        /// Removes a gate unless another unit would still start the disabled unit.
+        case removeUnused
+        case remove
+    }
+
     /// Returns the plan of `raftctl leave`, which stops and disables the peer and the service but
     /// keeps the cluster file, the key and the data.
-    static func leaving(on facts: MachineFacts) -> SetupPlan {
+    ///
+    /// Unless this machine is the only member, the units also keep their gates. Otherwise a script
+    /// that restarts a unit on every machine would start a second copy here.
+    static func leaving(isOnlyMember: Bool, on facts: MachineFacts) -> SetupPlan {
         var steps = stepsToSaveServiceArguments(on: facts)
         if !facts.gatedUnits.isEmpty { steps.append(.announce("waiting for the service to stop")) }
-        return SetupPlan(steps: steps + uninstallSteps(on: facts, keeping: [], endsCluster: false))
+        steps += uninstallSteps(on: facts, keeping: [], gates: isOnlyMember ? .removeUnused : .keep)
+        return SetupPlan(steps: steps)
     }
 
     /// Returns the plan of `raftctl leave --undo`, which removes the cluster from this machine and
@@ -24,7 +36,8 @@ extension SetupPlan {
             steps.append(.announce("waiting for the service to stop and to start"))
         }
         steps += [.stopPeer, .confirmUndoIsAllowed]
-        steps += uninstallSteps(on: facts, keeping: units, endsCluster: isLastMember)
+        steps += uninstallSteps(
+            on: facts, keeping: units, gates: isLastMember ? .remove : .removeUnused)
         if !units.isEmpty {
             let names = units.map(\.description)
             steps += units.filter { facts.unitFileKinds[$0] != .generated }.map { .enable("\($0)") }
@@ -38,9 +51,8 @@ extension SetupPlan {
     /// Returns the steps that stop and disable the peer and the service's units, and remove their
     /// drop-ins.
     ///
-    /// For the units in `kept`, the steps only remove the drop-ins. While the cluster goes on
-    /// elsewhere, a unit keeps its gate if disabling it is not enough.
-    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName], endsCluster: Bool)
+    /// For the units in `kept`, the steps only remove the drop-ins.
+    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName], gates: GateDisposal)
         -> [SetupStep]
     {
         var steps: [SetupStep] = [.disablePeer]
@@ -49,8 +61,11 @@ extension SetupPlan {
             steps += disableSteps(for: unit, on: facts)
         }
         for gate in facts.gatedUnits.map({ UnitGate($0, cluster: facts.cluster) }) {
-            steps.append(
-                endsCluster ? .removeDropIn(gate.dropInPath) : .removeGateUnlessNeeded(gate))
+            switch gates {
+            case .keep: break
+            case .removeUnused: steps.append(.removeGateUnlessNeeded(gate))
+            case .remove: steps.append(.removeDropIn(gate.dropInPath))
+            }
         }
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
     }
