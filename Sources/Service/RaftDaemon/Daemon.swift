@@ -157,7 +157,8 @@ package struct Daemon: ~Copyable {
         host.serviceWatch = ServiceStartabilityWatch(
             program: options.guardOptions.command.first,
             units: options.guardOptions.units, cleanup: options.guardOptions.cleanup,
-            cluster: configuration.cluster, directory: options.directory)
+            cluster: configuration.cluster, directory: options.directory,
+            processes: options.processesSeenByCheck)
         if options.watchesConfiguration {
             host.settingsReader = SettingsReader(
                 watching: SettingsFiles.Contents(
@@ -186,6 +187,15 @@ extension DaemonOptions {
         command.addresses = addresses
         command.checkScope = checkScope
         return command
+    }
+
+    /// This peer's processes as the health check sees them, or `nil` if there is no check.
+    fileprivate var processesSeenByCheck: PeerProcesses? {
+        guardOptions.check.map {
+            PeerProcesses(
+                check: $0, user: ProcessID.isRoot ? "root" : Environment.inherited["USER"] ?? "",
+                daemon: ThisProcess.commandLine, guard: [GuardProcess.name] + guardOptions.arguments)
+        }
     }
 
     /// The reason why the service's command cannot be started, such as a missing executable.

@@ -187,7 +187,8 @@ extension SetupPlanTests {
     func leaveAnnouncement() throws {
         var facts = try member()
         let announcement = SetupStep.announce("waiting for the service to stop")
-        #expect(isOrdered([announcement, .disablePeer], in: .leaving(isOnlyMember: true, on: facts)))
+        #expect(
+            isOrdered([announcement, .disablePeer], in: .leaving(isOnlyMember: true, on: facts)))
         facts.gatedUnits = []
         verify(
             outline(.leaving(isOnlyMember: true, on: facts)),

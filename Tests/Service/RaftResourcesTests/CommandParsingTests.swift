@@ -38,12 +38,13 @@ struct CommandParsingTests {
     func nestedPrograms() {
         let files = [
             "/srv/c": "exec b", "/start": "#!/bin/sh\nexec b", "/notes": "# run by /bin/sh\nexec b",
+            "/docker": "#!/bin/sh\nexec b",
         ]
         let cases: [(line: String, [String])] = [
             ("server -c b", ["server,-c,b"]), ("sh -ec b", ["(b)"]),
             ("sh -e /srv/c", ["sh,-e,/srv/c", "b"]),
             ("bash --norc /srv/c", ["bash,--norc,/srv/c", "b"]),
-            ("/start", ["/start", "b"]), ("start", ["start"]),
+            ("/start", ["/start", "b"]), ("start", ["start"]), ("/docker run", ["/docker,run"]),
             ("/notes", ["/notes"]), ("echo sh -c b", ["echo,sh,-c,b"]),
             ("nice -n 5 docker run", ["docker,run"]), ("timeout 5 server", ["(timeout,5,server)"]),
         ]

@@ -122,6 +122,9 @@ struct GatedUnitTests {
             #expect(try unit(settings).rootWarning == nil)
             #expect(try unit(sandbox, settings, ["User": .text("")]).rootWarning == nil)
 
+            let outdated = try unit(loadedGate(asRoot: true), settings)
+            #expect(outdated.pathThatExposesRoot == path && outdated.rootWarning == nil)
+
             var startOnly = try unit(settings)
             startOnly.runsConditionsAsRoot = true
             #expect(startOnly.pathThatExposesRoot == path)

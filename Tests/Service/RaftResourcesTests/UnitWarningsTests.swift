@@ -230,6 +230,70 @@ struct UnitWarningsTests {
         for (warning, part) in zip(warnings, machine.expected) { #expect(warning.contains(part)) }
     }
 
+    @Test("only a unit that is certain to leave its container running is refused")
+    func certainDangers() throws {
+        let (policy, stop) = ("restart policy", "ExecStop=")
+        let cases: [(settings: String, cleanup: String?, String?)] = [
+            ("ExecStart=docker run --restart unless-stopped a | ExecStop=stop", "stop", policy),
+            ("ExecStart=docker run --restart=on-failure:3 a | ExecStop=stop", nil, policy),
+            (
+                "ExecStart=docker start a | ExecStartPost=docker update --restart always a", "",
+                policy
+            ),
+            ("ExecStart=docker run --restart $POLICY a | ExecStop=stop", nil, nil),
+            (
+                "ExecStart=docker run -d --restart always --name a a | ExecStop=stop | "
+                    + "ExecStartPost=docker update --restart no a", nil, nil
+            ),
+            ("ExecStart=docker start -a web | ExecStop=stop", nil, nil),
+            ("ExecStart=podman run --restart always --cgroups=split a", nil, nil),
+            ("ExecStart=docker run a", nil, stop), ("ExecStart=docker start -a web", nil, stop),
+            ("ExecStart=docker compose up", nil, stop), ("ExecStart=podman run a", nil, stop),
+            ("ExecStart=sh -c 'docker run a|logger'", nil, stop),
+            ("\(Self.oneshot) | ExecStart=docker run -d a", nil, stop),
+            ("ExecStart=docker run a", "/srv/tidy", nil),
+            ("ExecStart=sh -c 'docker run a' | ExecStop=stop", nil, nil),
+            ("ExecStart=sh -c 'docker run --rm migrate; server'", nil, nil),
+            ("\(Self.oneshot) | ExecStart=docker run --rm job", nil, nil),
+        ]
+        for (settings, cleanup, expected) in cases {
+            let danger = try Self.analysis(settings).certainDanger(cleanup: cleanup)
+            #expect(
+                danger.map { $0.contains(expected ?? "") } == expected.map { _ in true },
+                "\(settings)")
+        }
+    }
+
+    @Test("a restart policy in a Compose file is certain only for a service that the unit starts")
+    func certainComposePolicies() throws {
+        let web = "services:\n  db:\n    image: db\n  web:\n"
+        let always = web + "    restart: always\n"
+        let cases: [(arguments: String, file: String, override: String, isCertain: Bool)] = [
+            ("-d", always, "", true), ("--build web", always, "", true),
+            ("--no-deps db", always, "", false), ("", web, always, true),
+            ("", always, web + "    restart: 'no'", false),
+            ("", always + "    profiles: [debug]", "", false),
+            ("", web + "    labels:\n      restart: always", "", false),
+            ("", web + "    restart: ${POLICY}", "", false),
+            ("", "x-all: &all\n  restart: always\n\(web)    <<: *all", "", true),
+            ("web", "services:\n  web: {image: a, restart: always}", "", true),
+            ("", #"{"services": {"a": {"image": "a", "restart": "always"}}}"#, "", true),
+        ]
+        for (arguments, file, override, isCertain) in cases {
+            let analysis = try Self.analysis(
+                "ExecStop=stop | ExecStart=docker compose up \(arguments)",
+                files: ["/compose.yml": file, "/compose.override.yml": override])
+            #expect((analysis.certainDanger(cleanup: nil) != nil) == isCertain, "\(file)")
+        }
+    }
+
+    private static func analysis(_ settings: String, files: [String: String] = [:]) throws
+        -> ContainerAnalysis
+    {
+        let unit = UnitSettings(try #require(UnitName("app")), properties(settings))
+        return ContainerAnalysis(of: unit) { files[$0] }
+    }
+
     /// Converts settings to the form in which systemd reports them.
     ///
     /// If a key occurs twice, the first value counts.

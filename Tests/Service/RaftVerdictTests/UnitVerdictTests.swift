@@ -139,16 +139,34 @@ struct UnitVerdictTests {
     }
 
     @Test(
-        "an outdated or insecure lease check in a unit's drop-in is reported, but does not block a rolling restart"
+        "an outdated lease check in a unit's drop-in is reported, but does not block a rolling restart"
     )
-    func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
-        let verdict = try servingView {
-            $0[1].command?.unitWarnings = [.outdatedGate]
-            $0[2].command?.pathThatExposesRoot = "/home/app/.env"
-        }.verdict
-        #expect(verdict.findings.map(\.code) == [.gateOutdated, .gateExposesRoot])
+    func anOutdatedGateIsAWarningThatLetsItsRemedyRollOut() throws {
+        let verdict = try servingView { $0[1].command?.unitWarnings = [.outdatedGate] }.verdict
+        #expect(verdict.findings.map(\.code) == [.gateOutdated])
         #expect(verdict.isReady)
         #expect(verdict.passesCheck)
+    }
+
+    @Test("a fault that init would refuse fails raftctl check, but holds up no restart or drain")
+    func aRefusedSetupFailsTheCheckButLetsItsRemedyRollOut() throws {
+        let cases: [(Finding.Code, (inout CommandReport) -> Void)] = [
+            (.leavesContainer, { $0.unitWarnings = [.leavesContainer, .unstoppableWork] }),
+            (.gateExposesRoot, { $0.pathThatExposesRoot = "/home/app/.env" }),
+            (.checkFindsPeer, { $0.checkFindsPeer = true }),
+        ]
+        for (code, damage) in cases {
+            let view = try servingView { reports in
+                for index in reports.indices {
+                    guard var command = reports[index].command else { continue }
+                    damage(&command)
+                    reports[index].command = command
+                }
+            }
+            #expect(view.verdict.findings.map(\.code) == [code])
+            #expect(view.verdict.severity == .fault && view.verdict.isReady)
+            #expect(view.reasonNotToStop([NodeID(2)]) == nil)
+        }
     }
 
     @Test("work that nothing can end is a warning that does not block a rolling restart")

@@ -138,18 +138,69 @@ def a_check_that_times_out_is_answered_with_its_option(setup):
     host.type("raftctl leave slow --undo && rm -r /var/lib/raft/slow* /srv/rush")
 
 
+def a_check_that_finds_raftd_is_refused_and_fails_the_check(setup):
+    host, init = setup.first, "raftctl init web db1 --floating-ip 10.0.1.98 --election-timeout 300ms"
+    host.write("/srv/check_web", "#!/bin/sh\n", 0o755)
+    lines = {"--check-command 'pgrep -f httpd' --untried-check": "also finds raftd",
+             "--check-command 'ps aux | grep -q [r]aft/web'": "also finds raftd",
+             "--check-command false --check-command true": "only one --check-command"}
+    for options, refusal in lines.items():
+        refuses(host, f"{init} {options}", refusal)
+    host.type(f"{init} --check-command /srv/check_web")
+    for options, refusal in lines.items():
+        refuses(host, f"raftctl update web {options}", refusal)
+    host.write("/srv/check_web", "#!/bin/sh\npgrep -f web\n", 0o755)
+    wait(lambda: "raftd itself" in host.enter("raftctl", "check").stdout, "check names the health check", 30)
+    host.type("raftctl update web --check-failures 4 && systemctl restart raftd@web && raftctl wait --ready")
+    joins(host, host.enter("raftctl", "invite", "web").stdout)
+    host.type("raftctl check", status=1)
+    host.type("raftctl leave web --undo && rm -r /var/lib/raft/web*")
+
+
+def an_unsafe_unit_is_refused_and_fails_the_check(setup):
+    host, path = setup.first, "/etc/systemd/system/risky.service"
+    host.write("/srv/docker", "#!/bin/sh\nexec sleep infinity\n", 0o755)
+    init = "raftctl init risk db1 --port 7006 --election-timeout 300ms --check-command true"
+    host.type(f"{init} -- sleep infinity")
+    dangers = [("ExecStart=/srv/docker run --restart always image\nExecStop=true", "restart policy", "run twice"),
+               ("ExecStart=/srv/docker run image", "no ExecStop=", "run twice"),
+               ("ExecStart=sleep 1d\nUser=nobody\nPermissionsStartOnly=yes\nEnvironmentFile=-/srv/app/env",
+                "can become root", "can become root")]
+
+    def install(settings):
+        host.write(path, f"[Service]\n{settings}\n")
+        host.type("systemctl daemon-reload")
+
+    for settings, refusal, _ in dangers:
+        install(settings)
+        refuses(host, "raftctl init other db1 --port 7007 --unit risky", refusal)
+        refuses(host, "raftctl update risk --unit risky", refusal)
+    install("ExecStart=sleep 1d")
+    host.type("raftctl update risk --unit risky && systemctl restart raftd@risk && raftctl wait --ready")
+    for settings, _, finding in dangers:
+        install(settings)
+        wait(lambda finding=finding: finding in host.enter("raftctl", "check").stdout, f"check says: {finding}", 30)
+        host.type("raftctl check", status=1)
+        joins(host, host.enter("raftctl", "invite", "risk").stdout)
+        host.type("raftctl update risk --unit risky && raftctl wait --ready")
+        install("ExecStart=sleep 1d")
+        wait(lambda: host.enter("raftctl", "check").returncode == 0, "check passes again", 30)
+    host.type(f"raftctl leave risk --undo && systemctl stop risky && rm -r {path} /var/lib/raft/risk*")
+
+
 def init_and_join_warn_about_units(setup):
     host = setup.first
     host.write("/srv/docker", "#!/bin/sh\n", 0o755)
     for name, text in {
         # Like nfs-server, it has a part, but does its own work.
         "box": "[Unit]\nWants=helper.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
-               "ExecStart=sh -c '/srv/docker run -d --restart=always --name web image'\n",
+               "ExecStart=sh -c '/srv/docker start web'\n",
         "helper": "[Unit]\nPartOf=box.service\n[Service]\nExecStart=sleep infinity\n",
         "other": "[Service]\nExecStart=sleep infinity\n",
     }.items():
         host.write(f"/etc/systemd/system/{name}.service", text)
-    init = host.type("raftctl init box db1 --port 7006 --unit box --unit other --election-timeout 300ms")
+    init = host.type("raftctl init box db1 --port 7006 --unit box --unit other --election-timeout 300ms "
+                     "--cleanup true")
     join = joins(host, host.enter("raftctl", "invite", "box").stdout)
     for words in ["restart policy", "docker stop web", "also starts helper.service", "TimeoutStartSec=", "After=",
                   "--check-command"]:
@@ -373,7 +424,8 @@ def a_former_unit_ends_with_its_peer(setup):
 
 
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
-         a_check_that_times_out_is_answered_with_its_option, init_and_join_warn_about_units,
+         a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
+         a_check_that_finds_raftd_is_refused_and_fails_the_check, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_acknowledges_ctrl_c_while_it_waits_for_a_unit, leave_finishes_although_the_terminal_hangs_up,
          a_killed_init_can_be_typed_again, join_checks_first,

@@ -191,6 +191,9 @@ package struct CommandReport: Hashable, Sendable {
     /// who can edit the unit's environment file, for example, could then make root load any code.
     package var pathThatExposesRoot: String?
 
+    /// Whether the health check searches for processes, and so could pass by finding the peer's own.
+    package var checkFindsPeer = false
+
     /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.
     ///
     /// It is `nil` if there are none.
@@ -294,6 +297,7 @@ extension CommandReport: WireObject {
         unitFailure = try fields.unitFailure()
         ungatedUnit = try fields.textIfPresent("ungated")
         pathThatExposesRoot = try fields.textIfPresent("rootGate")
+        checkFindsPeer = try fields.flagIfPresent("checkFindsPeer")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
@@ -337,6 +341,7 @@ extension CommandReport: WireObject {
         fields.writeUnitFailure(unitFailure)
         fields.writeIfPresent(ungatedUnit, "ungated")
         fields.writeIfPresent(pathThatExposesRoot, "rootGate")
+        fields.writeIfSet(checkFindsPeer, "checkFindsPeer")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(hasStrayAddress, "strayIP")

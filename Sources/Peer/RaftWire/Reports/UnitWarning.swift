@@ -18,9 +18,15 @@ package struct UnitWarning: Hashable, Sendable, CaseIterable {
         wireKey: "unstoppable", jsonKey: "unstoppableWork",
         condition: "a unit has work outside its control group that nothing would end")
 
+    package static let leavesContainer = Self(
+        wireKey: "leavesContainer", jsonKey: "leavesContainer",
+        condition: "a unit is certain to leave a container running on a former leader")
+
     /// A gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
     package static let outdatedGate = Self(
         wireKey: "oldGate", jsonKey: "gateOutdated", condition: "a unit's gate should be renewed")
 
-    package static let allCases: [Self] = [.lacksGate, .unstoppableWork, .outdatedGate]
+    package static let allCases: [Self] = [
+        .lacksGate, .unstoppableWork, .leavesContainer, .outdatedGate,
+    ]
 }

@@ -74,6 +74,10 @@ extension Command {
                 not report the UDP port as closed, because the cluster may already exist there, and
                 if the service runs here and fails the health check. It does not try a check that
                 mentions a new floating address, a RAFT_ variable or raftctl.
+
+                It also refuses a unit that would leave a container running, a unit whose gate would
+                let another user become root, a second --check-command, and a check that finds raftd
+                itself, as pgrep -f does.
                 """,
             flags: ClusterFileEditor.flags + [.force, .untriedCheck, .dryRun]
                 + ServiceOptions.flags,
@@ -110,6 +114,7 @@ extension Command {
         let setup = try request.makeValidatedSetup(on: installation)
         let id = setup.id
         try setup.rejectUnsupportedUnits()
+        try setup.rejectCheckThatFindsPeer(installation.paths)
         try setup.checkThatNoName(resolvesTo: setup.service.options.addresses)
         try setup.checkThatNoNameIsMulticast()
         if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {

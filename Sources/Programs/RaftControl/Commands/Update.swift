@@ -77,6 +77,7 @@ extension Command {
     ) { baseContext in
         let arguments = baseContext.arguments
         try arguments.validateRemovedSettings()
+        try arguments.rejectSecondCheck()
         // Report a malformed `--move` before anything that needs root or the peers.
         _ = try arguments.parseMoves()
         let installation = try Installation(
@@ -199,6 +200,7 @@ extension CommandContext {
         try installation.checkNewPort(
             in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
         try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
+        if arguments.has(.checkCommand) { try setup.rejectCheckThatFindsPeer(installation.paths) }
         try setup.checkThatNoNameIsMulticast(
             except: old.service.options.addresses.isEmpty
                 ? [] : oldConfiguration.peers.map(\.address))

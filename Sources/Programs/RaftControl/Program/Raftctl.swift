@@ -112,8 +112,9 @@ package enum Raftctl {
         // contain warnings.
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
+        // `init` and `update` refuse a second `--check-command` themselves.
         let repeatableFlags =
-            [Flag.host, .witness, .without, .move] + ServiceOptions.repeatableFlags
+            [Flag.host, .witness, .without, .move, .checkCommand] + ServiceOptions.repeatableFlags
         for conflict in arguments.conflictingValueMessages(except: repeatableFlags) where !isQuiet {
             guard !arguments.has(.all) else { throw arguments.usageError(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")

@@ -119,8 +119,10 @@ extension Raftctl {
               start processes that raftd cannot kill.
             \(unitWarningEntries)
             gateExposesRoot
-              In command: if a gate has to run as root, a path through which another user can
-              become root.
+              In command: if a gate runs as root, a path through which another user can become
+              root.
+            checkFindsPeer
+              In command: true if the health check could pass by finding the peer's own processes.
             unchecked
               In command: true until the current run of the service has passed its health check.
             proven

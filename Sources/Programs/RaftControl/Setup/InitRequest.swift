@@ -26,6 +26,7 @@ struct InitRequest {
 
     init(_ arguments: ParsedArguments) throws {
         name = try arguments.instanceName()
+        try arguments.rejectSecondCheck()
         service = try ServiceDefinition([]).applying(arguments)
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }

@@ -148,18 +148,22 @@ extension Installation {
 
 extension ValidatedSetup {
     /// Throws an error if one of the service's systemd units cannot be managed by the cluster, such
-    /// as a job that a timer starts.
+    /// as a job that a timer starts, or would be unsafe there.
     ///
     /// The units in `old` are not checked, because the cluster already manages them.
     func rejectUnsupportedUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
-            guard
-                let reason = try InstalledUnit(unit).settings.reasonToRejectUnit(
-                    serviceUnits: units)
-            else {
-                continue
+            let gated = try GatedUnit(unit, cluster: configuration.cluster)
+            if let reason = gated.settings.reasonToRejectUnit(serviceUnits: units) {
+                throw CommandError(reason, status: .badConfiguration)
             }
-            throw CommandError(reason, status: .badConfiguration)
+            // A witness runs no service, so the cleanup has to come from the shared files.
+            let cleanup = files.service.options.cleanup
+            if let danger = gated.settings.reasonContainerStays(cleanup: cleanup)
+                ?? gated.rootWarning
+            {
+                throw CommandError(danger)
+            }
         }
     }
 }

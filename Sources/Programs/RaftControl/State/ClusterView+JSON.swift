@@ -150,6 +150,7 @@ extension CommandReport {
             json.write(true, warning.jsonKey)
         }
         if let pathThatExposesRoot { json.write(pathThatExposesRoot, "gateExposesRoot") }
+        if checkFindsPeer { json.write(true, "checkFindsPeer") }
         if let addresses {
             json.write(addresses, "floatingIPs")
             json.write(holdsAddresses, "holdsFloatingIPs")

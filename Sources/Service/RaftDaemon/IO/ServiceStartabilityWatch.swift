@@ -29,16 +29,19 @@ struct ServiceStartabilityWatch {
 
     /// Creates a watch that checks the executable `program`, or the systemd `units` if there is no
     /// program.
+    ///
+    /// `processes` is `nil` unless the service has a health check, which must not find them.
     init(
         program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
-        directory: String
+        directory: String, processes: PeerProcesses? = nil
     ) {
         // Checking a path under an automount would mount a disk that the leader may be using.
-        if let program, MountTable.ofThisMachine.isAutomounted(program) { return }
-        guard program != nil || !units.isEmpty else { return }
+        let program = program.flatMap { MountTable.ofThisMachine.isAutomounted($0) ? nil : $0 }
+        guard program != nil || !units.isEmpty || processes != nil else { return }
         inspector = ServiceInspector(
             program: program, units: units, cleanup: cleanup, cluster: cluster, directory: directory
         )
+        inspector?.processes = processes
     }
 
     /// Periodically checks in the background whether the service could start, and returns the
@@ -82,6 +85,9 @@ private struct ServiceInspector: Sendable {
 
     private var units: [GatedUnit] = []
     private var hasUnstoppableContainer = false
+    private var leavesContainer = false
+    var processes: PeerProcesses?
+    private var checkFindsPeer = false
     private let accounts = AccountCache()
     private var disproved: DisprovedDoubtsFile
     var doubtsToSave: [String] = []
@@ -94,6 +100,9 @@ private struct ServiceInspector: Sendable {
 
     /// When to ask systemd again about a required device or mount, which changes no unit file.
     private var nextQuery = Instant.zero
+
+    /// When to read scripts and Compose files again, of whose changes systemd knows nothing.
+    private var nextReading = Instant.zero
 
     private(set) var result: ServiceInspection?
 
@@ -125,14 +134,18 @@ private struct ServiceInspector: Sendable {
     /// Runs one inspection, and returns a copy of this inspector that contains the result.
     func runInspection() -> ServiceInspector {
         var next = self
-        if let program {
-            next.result = ServiceInspection(
-                startBlocker: LaunchConfiguration.launchProblem(ofProgram: program))
-        } else {
+        if !unitNames.isEmpty {
             next.disproved.add(doubtsToSave)
             next.rereadUnitsIfChanged()
-            next.result = next.inspectionOfUnits
         }
+        next.rereadScriptsIfDue()
+        var result =
+            unitNames.isEmpty
+            ? ServiceInspection(
+                startBlocker: program.flatMap { LaunchConfiguration.launchProblem(ofProgram: $0) })
+            : next.inspectionOfUnits
+        result.checkFindsPeer = next.checkFindsPeer
+        next.result = result
         return next
     }
 
@@ -145,11 +158,20 @@ private struct ServiceInspector: Sendable {
             return
         }
         units = currentUnits
-        hasUnstoppableContainer = units.contains {
-            $0.settings.startsUnstoppableContainer(cleanup: cleanup)
-        }
         modificationTimes = times
         nextQuery = Instant.now + .seconds(5)
+        nextReading = .zero
+    }
+
+    private mutating func rereadScriptsIfDue() {
+        guard Instant.now >= nextReading else { return }
+        let settings = units.map(\.settings)
+        hasUnstoppableContainer = settings.contains {
+            $0.startsUnstoppableContainer(cleanup: cleanup)
+        }
+        leavesContainer = settings.contains { $0.reasonContainerStays(cleanup: cleanup) != nil }
+        checkFindsPeer = processes?.areFoundByCheck == true
+        nextReading = Instant.now + .seconds(5)
     }
 
     private var inspectionOfUnits: ServiceInspection {
@@ -163,6 +185,7 @@ private struct ServiceInspector: Sendable {
                 || loaded.contains { !$0.settings.canStartBeBlocked(by: $0.gate) },
             .unstoppableWork: hasUnstoppableContainer
                 || installedUnits.contains { $0.escapedProcessWarning(cleanup: cleanup) != nil },
+            .leavesContainer: leavesContainer,
             .outdatedGate: loaded.contains(where: \.hasOutdatedGate),
         ]
         inspection.unitWarnings = Set(isFound.filter(\.value).keys)

@@ -30,7 +30,7 @@ package struct UnitSettings: Hashable, Sendable {
         self["SuccessExitStatus"][0].list.contains(.number(status))
     }
 
-    private var isOneshot: Bool { self["Type"].text == "oneshot" }
+    var isOneshot: Bool { self["Type"].text == "oneshot" }
     var remainsAfterExit: Bool { self["RemainAfterExit"].number != 0 }
 
     /// The longest time that systemd lets the unit take to stop.

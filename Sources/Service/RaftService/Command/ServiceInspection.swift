@@ -35,6 +35,9 @@ package struct ServiceInspection: Hashable, Sendable {
     /// change this path can make the check load their own code.
     package var pathThatExposesRoot: String?
 
+    /// Whether the health check could pass by finding the peer's own processes.
+    package var checkFindsPeer = false
+
     /// The total time that systemd allows for stopping the service's units one after the other.
     ///
     /// It is `nil` if that time is unknown.
@@ -98,6 +101,7 @@ extension LeaderCommand {
         report.unitWarnings = inspection.unitWarnings
         report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
+        report.checkFindsPeer = inspection.checkFindsPeer
         if run == nil, startBlocker == nil {
             report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: 120)
         }

@@ -14,8 +14,9 @@ extension Finding.Code: CaseIterable {
         .slowRoundTrip, .noLease, .commandMissing, .addressesDiffer, .cleanupFailed, .noSuccessor,
         .standbysFail, .standbysWarming, .replyShortened, .ungatedUnit, .stateMachineBlocked,
         .snapshotFails, .unproven,
+        .leavesContainer, .gateExposesRoot, .checkFindsPeer,
         // Warnings
-        .paused, .stateMachineWarming, .gateOutdated, .gateExposesRoot, .unstoppableWork, .tooFar,
+        .paused, .stateMachineWarming, .gateOutdated, .unstoppableWork, .tooFar,
         .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .removed, .membersChanging,
         .needsRestart, .otherLayout, .serviceDiffers, .noVote, .catchingUp, .networkUnfit,
         .systemdSilent, .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart,

@@ -121,6 +121,17 @@ extension Finding.Code {
             remedy: "\($0.seeLog); after a fix, \(.raftctl("transfer")) runs it again")
     }
 
+    /// The health check searches for processes, and finds those of the peer itself.
+    package static let checkFindsPeer = Finding.Code(
+        "checkFindsPeer", .fault, holdsRollout: false,
+        detection: .peers { $0.command?.checkFindsPeer == true }
+    ) {
+        Sentence(
+            "the health check on \($0.names) finds the processes of raftd itself, so it can pass although the service is down",
+            remedy:
+                "use a --check-command that sends a request, or pgrep -x with the program's name")
+    }
+
     /// The service can start processes as another user, so `raftd` might not be permitted to kill them.
     ///
     /// This is only advice, because the service may never use that right.

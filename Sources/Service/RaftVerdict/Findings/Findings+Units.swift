@@ -30,6 +30,15 @@ extension Finding.Code {
         )
     }
 
+    /// A unit's container has a restart policy, or nothing stops it after a crash of `raftd`.
+    package static let leavesContainer = Finding.Code(
+        "leavesContainer", .fault, holdsRollout: false, detection: .peers(with: .leavesContainer)
+    ) {
+        Sentence(
+            "the unit on \($0.names) would leave its container running after a crash or a power cut, so the service would run twice",
+            remedy: "run \(.raftdCheck) there to see what to change")
+    }
+
     /// A unit's gate, the systemd drop-in that checks the leader lease, should be rewritten.
     package static let gateOutdated = Finding.Code(
         "gateOutdated", .warning, detection: .peers(with: .outdatedGate)
@@ -45,17 +54,18 @@ extension Finding.Code {
     ///
     /// The gate is the systemd drop-in that checks the leader lease, and here it runs as root.
     package static let gateExposesRoot = Finding.Code(
-        "gateExposesRoot", .warning,
+        "gateExposesRoot", .fault, holdsRollout: false,
         detection: .peers(groupedBy: { $0.command?.pathThatExposesRoot })
     ) {
         Sentence(
-            "the gate on \($0.names) has to run as root, so a user who can change \($0.detail) can become root",
+            "the gate on \($0.names) runs as root, so a user who can change \($0.detail) can become root",
             remedy: "let only root change that path and its directories")
     }
 
     /// A unit has work outside its control group that nothing would end after a kill.
     package static let unstoppableWork = Finding.Code(
-        "unstoppableWork", .warning, detection: .peers(with: .unstoppableWork)
+        "unstoppableWork", .warning, causes: [.onSamePeers(.leavesContainer)],
+        detection: .peers(with: .unstoppableWork)
     ) {
         Sentence(
             "the unit on \($0.names) starts work outside its control group, which would survive a crash of raftd",

@@ -16,7 +16,7 @@ package enum ThisProcess {
     /// The name or path by which this program was called, such as `.build/debug/raftctl`.
     package static var invokedName: String? { commandLine.first }
 
-    private static var commandLine: [String] {
+    package static var commandLine: [String] {
         guard let start = unsafe csystem_arguments() else {
             StandardStream.error.write("cannot read the arguments of this program\n")
             exit(ExitStatus.systemCallFailed.rawValue)

@@ -52,7 +52,9 @@ extension SetupPlan {
     /// drop-ins.
     ///
     /// For the units in `kept`, the steps only remove the drop-ins.
-    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName], gates: GateDisposal)
+    static func uninstallSteps(
+        on facts: MachineFacts, keeping kept: [UnitName], gates: GateDisposal
+    )
         -> [SetupStep]
     {
         var steps: [SetupStep] = [.disablePeer]

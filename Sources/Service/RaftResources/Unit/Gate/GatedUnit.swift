@@ -57,15 +57,16 @@ package struct GatedUnit: Hashable, Sendable {
     /// The value is `nil` if there is no such path, if the gate does not run as root, or if the
     /// unit itself runs as root.
     package var pathThatExposesRoot: String? {
-        let gateRunsAsRoot = runsConditionsAsRoot || reasonForRoot != nil
-        guard gateRunsAsRoot, !settings.runsAsRoot else { return nil }
+        guard needsRoot || loadedGateHasRootPrefix, !settings.runsAsRoot else { return nil }
         return settings.dynamicLoaderPathWritableByNonRoot(ignoring: gate.environmentPath)
     }
 
     /// A warning that a user could become root through ``pathThatExposesRoot``, or `nil` if there
     /// is no such path.
+    ///
+    /// It is also `nil` if only an outdated gate runs as root, because ``dropIn`` corrects that.
     package var rootWarning: String? {
-        guard let path = pathThatExposesRoot else { return nil }
+        guard needsRoot, let path = pathThatExposesRoot else { return nil }
         let reason = reasonForRoot ?? "PermissionsStartOnly="
         return "the gate of \(gate.unit) runs as root because of \(reason), so a user who can "
             + "change \(path) can become root, as with LD_PRELOAD: let only root change that "
@@ -99,6 +100,8 @@ package struct GatedUnit: Hashable, Sendable {
         }
         return settings.settingThatMayBreakGate(gate)
     }
+
+    private var needsRoot: Bool { runsConditionsAsRoot || reasonForRoot != nil }
 
     private var loadedGateHasRootPrefix: Bool {
         settings["ExecConditionEx"].list.contains { command in

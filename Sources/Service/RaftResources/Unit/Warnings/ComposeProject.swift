@@ -26,12 +26,19 @@ struct ComposeProject {
     }
 
     func restartPolicy(readFile: (String) -> String?) -> RestartPolicy {
-        let paths = namedFiles.isEmpty ? defaultFiles(readFile: readFile) : namedFiles
-        let policies = paths.map { path in
+        let policies = paths(readFile: readFile).map { path in
             readFile(path).map { Self.restartPolicy(in: $0, path: path) } ?? .unknown
         }
         if let found = policies.first(where: { $0 != .absent && $0 != .unknown }) { return found }
         return policies.isEmpty || policies.contains(.unknown) ? .unknown : .absent
+    }
+
+    func outline(readFile: (String) -> String?) -> ComposeOutline {
+        ComposeOutline(paths(readFile: readFile).compactMap(readFile))
+    }
+
+    private func paths(readFile: (String) -> String?) -> [String] {
+        namedFiles.isEmpty ? defaultFiles(readFile: readFile) : namedFiles
     }
 
     /// Returns the Compose files that are used when none is named.
@@ -57,12 +64,11 @@ struct ComposeProject {
         let entries = text.split(whereSeparator: \.isNewline)
             .flatMap { line in line.prefix { $0 != "#" }.split { "{,".contains($0) } }
         for entry in entries {
-            let words = entry.split { " \t:\"'}".contains($0) }.map(String.init)
+            let words = ComposeOutline.words(in: entry)
             guard entry.contains(where: { $0 == ":" }), let key = words.first else { continue }
             let value = words.dropFirst().first ?? ""
             switch key {
-            case "restart" where ["always", "unless-stopped", "on-failure"].contains(value):
-                return .set(path: path)
+            case "restart" where DockerCommand.isRestartPolicy(value): return .set(path: path)
             // `restart: true` belongs to `depends_on`, and is not a restart policy.
             case "restart" where ["no", "true", "false"].contains(value): break
             case "restart", "restart_policy", "extends", "include": result = .unknown

@@ -11,6 +11,10 @@ struct ContainerAnalysis {
     /// The last command that starts a long-running container outside the unit's control group.
     private(set) var startCommand: DockerCommand?
 
+    /// Whether a container is certain to last as long as the unit, and is not just a step of its
+    /// start.
+    private var hasLastingContainer = false
+
     init(of unit: UnitSettings, readFile: @escaping (String) -> String?) {
         self.unit = unit
         self.readFile = readFile
@@ -33,40 +37,72 @@ struct ContainerAnalysis {
                 return command.startsContainer && keepsRunning && !command.staysInControlGroup
             }
             startCommand = lasting ?? startCommand
+            guard let lasting else { continue }
+            let endsInContainer = programs.last { !$0.doesNothing }.flatMap(DockerCommand.init)
+            if !lasting.waitsForContainer || (endsInContainer != nil && !unit.isOneshot) {
+                hasLastingContainer = true
+            }
         }
+    }
+
+    /// Returns why a container is certain to stay on a former leader, or `nil` if none is.
+    ///
+    /// Any `ExecStop=` or cleanup might end the container, so those get at most a warning.
+    func certainDanger(cleanup: String?) -> String? {
+        if let command = commands.indices.first(where: setsLastingRestartPolicy) {
+            return restartPolicyWarning(about: commands[command])
+        }
+        let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty
+        return hasLastingContainer && !hasStop && cleanup == nil ? crashWarning(cleanup: nil) : nil
+    }
+
+    /// Returns whether the command at this index sets a restart policy that no later one removes.
+    private func setsLastingRestartPolicy(at index: Int) -> Bool {
+        let command = commands[index]
+        let isRemoved = commands[index...].contains {
+            $0.action == .update && $0.restartPolicy == "no"
+        }
+        guard command.engine == .docker, !isRemoved else { return false }
+        guard let project = command.project else {
+            return DockerCommand.isRestartPolicy(command.restartPolicy ?? "")
+        }
+        let outline = project.outline(readFile: readFile)
+        return command.action != .run && outline.hasRestartPolicy(startingOnly: command.containers)
     }
 
     /// A warning that Docker could start a container by itself when a former leader boots.
     ///
     /// The value is `nil` if no restart policy is found or suspected.
     var restartPolicyWarning: String? {
+        commands.filter { $0.engine == .docker }.compactMap(restartPolicyWarning(about:)).first
+    }
+
+    private func restartPolicyWarning(about command: DockerCommand) -> String? {
         let risk = "Docker can start a second copy when a former leader boots"
         let repair = "docker update --restart no"
-        for command in commands where command.engine == .docker {
-            let names = Self.quotedContainerNames(in: command)
-            if let project = command.project {
-                // `docker compose run` ignores the file's policy.
-                guard command.action != .run else { continue }
-                let remedy = "from the file, and from existing containers with \(repair) NAME"
-                switch project.restartPolicy(readFile: readFile) {
-                case .absent: continue
-                case .set(let path):
-                    return "\(path) gives the containers of \(unit.name) a restart policy, so "
-                        + "\(risk). On every machine, remove \"restart:\" \(remedy)"
-                case .unknown:
-                    return "if the Compose file of \(unit.name) sets a restart policy, \(risk). "
-                        + "On every machine, remove any \"restart:\" or \"restart_policy:\" \(remedy)"
-                }
+        let names = Self.quotedContainerNames(in: command)
+        if let project = command.project {
+            // `docker compose run` ignores the file's policy.
+            guard command.action != .run else { return nil }
+            let remedy = "from the file, and from existing containers with \(repair) NAME"
+            switch project.restartPolicy(readFile: readFile) {
+            case .absent: return nil
+            case .set(let path):
+                return "\(path) gives the containers of \(unit.name) a restart policy, so "
+                    + "\(risk). On every machine, remove \"restart:\" \(remedy)"
+            case .unknown:
+                return "if the Compose file of \(unit.name) sets a restart policy, \(risk). "
+                    + "On every machine, remove any \"restart:\" or \"restart_policy:\" \(remedy)"
             }
-            if let policy = command.restartPolicy, !["no", ""].contains(policy) {
-                return "\(unit.name) gives its container the restart policy \(policy), so \(risk). "
-                    + "On every machine, remove --restart from that command, and from an existing "
-                    + "container with \(repair) \(names)"
-            }
-            if command.action == .start, !command.containers.allSatisfy(controlsRestartPolicy) {
-                return "\(unit.name) starts an existing container. If that has a restart policy, "
-                    + "\(risk). To remove the policy, run on every machine: \(repair) \(names)"
-            }
+        }
+        if let policy = command.restartPolicy, !["no", ""].contains(policy) {
+            return "\(unit.name) gives its container the restart policy \(policy), so \(risk). "
+                + "On every machine, remove --restart from that command, and from an existing "
+                + "container with \(repair) \(names)"
+        }
+        if command.action == .start, !command.containers.allSatisfy(controlsRestartPolicy) {
+            return "\(unit.name) starts an existing container. If that has a restart policy, "
+                + "\(risk). To remove the policy, run on every machine: \(repair) \(names)"
         }
         return nil
     }

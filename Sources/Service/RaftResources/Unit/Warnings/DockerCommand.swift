@@ -52,6 +52,11 @@ struct DockerCommand {
     /// The value of `--restart`, or `nil` if the option is absent.
     var restartPolicy: String? { arguments.values(of: "--restart").last }
 
+    /// Returns whether Docker restarts a container with this policy, such as `on-failure:3`.
+    static func isRestartPolicy(_ value: String) -> Bool {
+        ["always", "unless-stopped", "on-failure"].contains(value.prefix { $0 != ":" })
+    }
+
     /// The names of the containers that appear on the command line.
     var containers: [String] {
         action == .run || action == .create ? arguments.values(of: "--name") : arguments.operands
@@ -83,7 +88,9 @@ struct DockerArguments {
         "--oom-kill-disable", "--sig-proxy", "--disable-content-trust", "--use-api-socket",
         "--debug", "--tls", "--tlsverify", "--verbose", "--no-ansi", "--compatibility",
         "--skip-hostname-check", "--all-resources", "--replace", "--rmi", "--no-hosts",
-        "--env-host",
+        "--env-host", "--build", "--no-build", "--no-deps", "--no-color", "--no-log-prefix",
+        "--no-recreate", "--force-recreate", "--remove-orphans", "--abort-on-container-exit",
+        "--quiet-pull", "--wait",
     ]
 
     init(_ words: ArraySlice<String>) {

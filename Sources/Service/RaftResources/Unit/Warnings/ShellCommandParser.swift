@@ -82,13 +82,18 @@ struct ShellCommandParser {
         }
         let command = SimpleCommand(
             words: Array(words), directory: directory, variables: variables, isWrapped: isWrapped)
+        // The client itself may be a script, which only passes its arguments on.
+        guard DockerCommand(command) == nil else { return [command] }
         let path = isShell ? arguments.first { !$0.hasPrefix("-") } : first
         guard let path, path.contains("/"), let script = readFile(path.resolved(in: directory)),
             isShell || Self.isShellScript(script)
         else { return [command] }
         // The nested parser reads no further scripts, because a script may call itself.
-        let parser = ShellCommandParser(
+        var parser = ShellCommandParser(
             directory: directory, variables: variables, isWrapped: isWrapped)
+        for (position, word) in words.drop(while: { $0 != path }).enumerated() {
+            parser.variables["\(position)"] = word
+        }
         return [command] + parser.commands(inScript: script)
     }
 
@@ -149,6 +154,8 @@ struct ShellCommandParser {
                 text += "$" + part
             }
         }
+        // A single `$` at the end is no variable, but the anchor of a pattern.
+        if word.hasSuffix("$"), !word.hasSuffix("$$") { text += "$" }
         guard word.hasPrefix("$"), !text.hasPrefix("$") else { return [text] }
         return text.split(separator: " ").map(String.init)
     }

@@ -3,6 +3,12 @@ internal import RaftPOSIX
 // Finds work that a kill of its unit would not reach, and that nothing else would end.
 
 extension UnitSettings {
+    /// Returns why this unit is certain to leave a container running on a former leader, and what
+    /// to change, or `nil` if that is not certain.
+    package func reasonContainerStays(cleanup: String?) -> String? {
+        ContainerAnalysis(of: self, readFile: UnitWarnings.readText).certainDanger(cleanup: cleanup)
+    }
+
     /// Returns whether the unit's commands start a container that would survive a crash of `raftd`.
     package func startsUnstoppableContainer(cleanup: String?) -> Bool {
         ContainerAnalysis(of: self, readFile: UnitWarnings.readText)
