@@ -96,11 +96,12 @@ struct ExecStartLineTests {
     }
 
     @Test(
-        "the systemd drop-in grants raftd only the privileges that its type of service needs"
+        "the systemd drop-in grants raftd only the privileges that its service needs, and a program gets a watchdog"
     )
     func rights() throws {
         let start = "ExecStart=/usr/bin/raftd --data-dir %S/raft/%i"
-        #expect(try dropIn(["--", "app"]) == ["\(start) -- app"])
+        let watchdog = ["WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"]
+        #expect(try dropIn(["--", "app"]) == ["\(start) -- app"] + watchdog)
         #expect(
             try dropIn(["--floating-ip", "10.0.1.99"]) == [
                 "\(start) --floating-ip 10.0.1.99", "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW",
@@ -109,14 +110,14 @@ struct ExecStartLineTests {
         let gates = [UnitGate(try #require(UnitName("nginx")), cluster: "web")]
         #expect(
             try dropIn(["--unit", "nginx"], gates: gates)
-                == ["\(start) --unit nginx"] + UnitGate.peerUnitSettings
+                == ["\(start) --unit nginx", "User=root"] + watchdog
                 + gates.map(\.fallbackStopLine)
                 + ["TimeoutStopSec=86450", "TimeoutStartSec=86480"])
     }
 
     @Test("the drop-in raises TimeoutStopSec if the service has a long --grace period")
     func grace() throws {
-        #expect(try dropIn(["--grace", "10s", "--", "app"]).count == 1)
+        #expect(try dropIn(["--grace", "10s", "--", "app"]).last == "WatchdogSignal=SIGKILL")
         #expect(try dropIn(["--grace", "2m", "--", "app"]).last == "TimeoutStopSec=170")
     }
 

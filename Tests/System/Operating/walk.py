@@ -366,6 +366,16 @@ def write_the_files(walk):
     serves_once(walk)
 
 
+def the_command_ends_with_a_frozen_peer(walk):
+    leader = walk.leader()
+    peer = leader.type("systemctl show --value -p MainPID raftd@web").strip()
+    command = leader.type("pgrep -f '^python3 -m http.server'").strip()
+    leader.type(f"kill -STOP {peer} $(pgrep -P {peer})")
+    wait(lambda: leader.enter("test", "-e", f"/proc/{command}").returncode, "the watchdog ends the command")
+    walk.first.type("raftctl --timeout 30s wait --ready")
+    serves_once(walk)
+
+
 def switch_keys_on_and_upgrade(walk):
     walk.type(walk.first, "Switch signing keys on", "keygen")
     for host in walk.hosts[1:]:
@@ -409,8 +419,8 @@ def move_and_prefer_a_peer(walk):
 STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
          three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
          deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, replace_a_disk,
-         two_are_down, both_are_back, the_plain_service, write_the_files, switch_keys_on_and_upgrade,
-         upgrade_beside_the_old_package, move_and_prefer_a_peer]
+         two_are_down, both_are_back, the_plain_service, write_the_files, the_command_ends_with_a_frozen_peer,
+         switch_keys_on_and_upgrade, upgrade_beside_the_old_package, move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))

@@ -186,10 +186,17 @@ struct ServiceDefinition: Equatable {
             let hosts = othersAddresses.map(\.host).joined(separator: ",")
             lines.append("Environment=\(FloatingAddress.witnessVariable)=\(hosts)")
         }
-        if needsRoot { lines += UnitGate.peerUnitSettings }
+        if needsRoot { lines.append("User=root") }
+        if options.runsProgram { lines += Self.watchdogSettings }
         lines += gates.map(\.fallbackStopLine)
         return (lines + timeoutSettings).map { $0 + "\n" }.joined()
     }
+
+    /// The systemd settings that end the service if `raftd` and its guard are both frozen.
+    ///
+    /// `raftd` reports every 200 ms, so a stall of 2 s stays within the limit. Floating addresses
+    /// need no watchdog, because they expire.
+    static let watchdogSettings = ["WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"]
 
     /// The systemd settings that give the peer's unit longer timeouts, for a service that is slow
     /// to stop.

@@ -116,13 +116,6 @@ package struct UnitGate: Hashable, Sendable {
         arguments.dropFirst() == ["-e", path] || arguments.last == conditionScript
     }
 
-    /// The `[Service]` settings that `raftd@NAME` needs in order to manage units.
-    ///
-    /// They let `raftd` kill the units, and make systemd kill `raftd` if it freezes.
-    package static let peerUnitSettings = [
-        "User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL",
-    ]
-
     /// An `ExecStopPost=` line for `raftd@NAME` that stops the gated unit as a last resort.
     ///
     /// It takes effect if `raftd` and its guard have exited without stopping that unit. The command
