@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftConfiguration
 internal import RaftServer
 
-/// Resolves host names in the background to determine the addresses on which a peer has to listen.
+/// Resolves host names to determine the addresses on which a peer has to listen.
 ///
 /// The search resolves the peer's own host name. Other machines may resolve that name differently,
 /// so the search also resolves the names of the other peers. The routes to those peers show which
@@ -13,6 +13,7 @@ struct ListenAddressSearch {
         let listenAddresses: ListenAddresses
         /// Explanations of why some peers cannot reach each other, with one sentence per problem.
         let problems: [String]
+        let machineAddresses: [SocketAddress]
     }
 
     private let id: NodeID
@@ -51,7 +52,7 @@ struct ListenAddressSearch {
     ///
     /// - Throws: ``HostFailure/unknownAddress(_:)`` if the name that the peer should listen on
     ///   cannot be resolved, and this machine does not have the remembered address either.
-    mutating func poll(at now: Instant) throws(HostFailure) -> SearchResult? {
+    private mutating func poll(at now: Instant) throws(HostFailure) -> SearchResult? {
         resolver.collectResults()
         guard let ownAddress = listenAddress ?? configuration.peer(id)?.address,
             resolver.descriptors.isEmpty || now >= resolver.deadline
@@ -69,10 +70,11 @@ struct ListenAddressSearch {
                 isAlone: isAlone,
                 lookUp: lookUp)
         }
-        return addresses.map { addresses in
-            let problems = addresses.connectivityProblems(of: id, in: configuration, lookUp: lookUp)
-            return SearchResult(listenAddresses: addresses, problems: problems)
-        }
+        guard let addresses else { return nil }
+        return SearchResult(
+            listenAddresses: addresses,
+            problems: addresses.connectivityProblems(of: id, in: configuration, lookUp: lookUp),
+            machineAddresses: try HostFailure.wrappingSystemError(SocketAddress.ownAddresses))
     }
 
     /// Blocks until the search has finished, and returns its result.
@@ -88,4 +90,29 @@ struct ListenAddressSearch {
             }
         }
     }
+}
+
+/// A `ListenAddressSearch` on a thread of its own, which ends if this object is released.
+///
+/// The search lists this machine's addresses, which can block for seconds (see `RoutingSocket`). In
+/// the event loop, that would keep a leader that is cut off from ending its work in time.
+final class BackgroundAddressSearch {
+    private let worker: WorkerThread<Void, ListenAddressSearch.SearchResult?>
+    private let isCancelled = Locked(false)
+
+    init(_ makeSearch: @escaping @Sendable () throws -> ListenAddressSearch) throws(SystemError) {
+        worker = try WorkerThread { [isCancelled] _ in
+            var search = try? makeSearch()
+            return try? search?.wait { isCancelled.withLock { $0 } }
+        }
+        try worker.submit(())
+    }
+
+    deinit { isCancelled.withLock { $0 = true } }
+
+    /// The descriptor that becomes readable when the search has ended.
+    var descriptor: CInt { worker.descriptor }
+
+    /// Returns the result of a search that has ended, which is `nil` if the search has failed.
+    func takeResult() -> ListenAddressSearch.SearchResult? { (try? worker.nextResult()) ?? nil }
 }

@@ -54,7 +54,10 @@ package struct ListenAddressWatch {
     var loggedProblems: [String] = []
 
     var book = AddressBook()
-    var search: ListenAddressSearch?
+    var search: BackgroundAddressSearch?
+
+    /// This machine's addresses, as the last search has found them.
+    var machineAddresses: [SocketAddress] = []
     var havePeersChanged = false
     var lastSearchTime = Instant.zero
     var isAddressLost = false
@@ -88,29 +91,34 @@ package struct ListenAddressWatch {
         recordedPeers = members
     }
 
-    /// Starts or continues an address search if one is due, and returns the resulting events once
-    /// it has finished.
-    mutating func poll(lastHeard: Instant, at now: Instant) -> [ListenAddressEvent] {
+    /// Starts an address search in the background if one is due.
+    ///
+    /// Call `finishSearch(lastHeard:at:)` when the descriptor of `search` has become readable.
+    mutating func startSearchIfDue(lastHeard: Instant, at now: Instant) {
         var isIsolated: Bool {
             now >= max(lastHeard, lastSearchTime) + Self.searchInterval && !otherPeers.isEmpty
         }
-        guard havePeersChanged || isIsolated else { return [] }
-        do {
-            if search == nil {
-                search = try ListenAddressSearch(
-                    id, of: configuration, and: recordedPeers + peersInNewerFile,
-                    listenAddress: listenAddress,
-                    isAlone: !havePeersChanged, book: book)
-            }
-            guard let outcome = try search?.poll(at: now) else { return [] }
-            defer { endSearch(at: now) }
-            return newProblems(among: outcome.problems)
-                + [detectAddressChange(to: outcome.listenAddresses)].compactMap(\.self)
-        } catch {
-            // The name server may be down, so leave it to the next search to try again.
-            endSearch(at: now)
-            return []
+        guard search == nil, havePeersChanged || isIsolated else { return }
+        let unlistedPeers = recordedPeers + peersInNewerFile
+        let isAlone = !havePeersChanged
+        search = try? BackgroundAddressSearch { [id, configuration, listenAddress, book] in
+            try ListenAddressSearch(
+                id, of: configuration, and: unlistedPeers, listenAddress: listenAddress,
+                isAlone: isAlone, book: book)
         }
+        if search == nil { endSearch(at: now) }
+    }
+
+    /// Returns the events that result from the search that has ended.
+    mutating func finishSearch(lastHeard: Instant, at now: Instant) -> [ListenAddressEvent] {
+        defer { endSearch(at: now) }
+        // The name server may be down, so leave it to the next search to try again.
+        guard let outcome = search?.takeResult() else { return [] }
+        // A peer that has been heard during the search shows that the addresses still work.
+        guard havePeersChanged || now >= lastHeard + Self.searchInterval else { return [] }
+        machineAddresses = outcome.machineAddresses
+        return newProblems(among: outcome.problems)
+            + [detectAddressChange(to: outcome.listenAddresses)].compactMap(\.self)
     }
 
     private mutating func endSearch(at now: Instant) {
@@ -134,7 +142,6 @@ package struct ListenAddressWatch {
     private mutating func detectAddressChange(to found: ListenAddresses)
         -> ListenAddressEvent?
     {
-        guard let machineAddresses = try? SocketAddress.ownAddresses() else { return nil }
         let isNew = found.addresses.contains { !currentAddresses.addresses.contains($0) }
         if isNew, found.isAvailable(among: machineAddresses) {
             return havePeersChanged ? .needed(found) : .moved(found)

@@ -66,6 +66,8 @@ package struct PeerIO: ~Copyable {
     package mutating func wait(until deadline: Instant) throws(HostFailure) {
         watched.add(disk.descriptor)
         watched.add(snapshots.descriptor)
+        addressWatch?.startSearchIfDue(lastHeard: sockets.lastHeard, at: .now)
+        watched.add(addressWatch?.search?.descriptor)
         for descriptor in lookups.descriptors { watched.add(descriptor) }
         sockets.add(to: &watched)
         let deadline = sockets.hasBufferedDatagrams ? .zero : deadline
@@ -85,8 +87,11 @@ package struct PeerIO: ~Copyable {
     /// finished snapshot job, as inputs for the server.
     package mutating func collectBackgroundResults() -> [ServerInput] {
         let now = Instant.now
-        let findings = addressWatch?.poll(lastHeard: sockets.lastHeard, at: now) ?? []
-        var inputs = findings.compactMap { handle($0) }
+        var inputs: [ServerInput] = []
+        if isReady(addressWatch?.search?.descriptor) {
+            let findings = addressWatch?.finishSearch(lastHeard: sockets.lastHeard, at: now) ?? []
+            inputs = findings.compactMap { handle($0) }
+        }
         inputs += lookups.collectResults() + disk.pollDiskHealth(at: now)
         if let input = pendingRecordResult.take() { inputs.append(input) }
         if now >= nextWallClock {
@@ -148,7 +153,8 @@ package struct PeerIO: ~Copyable {
     ) -> ServerInput? {
         do throws(SystemError) {
             try sockets.listen(
-                at: newAddresses.addresses, keepingSourceAddresses: keepingSourceAddresses)
+                at: newAddresses.addresses, among: addressWatch?.machineAddresses ?? [],
+                keepingSourceAddresses: keepingSourceAddresses)
         } catch {
             if !didRebindFail {
                 pendingLogLines.append(.misconfigured("\(HostFailure.system(error))"))

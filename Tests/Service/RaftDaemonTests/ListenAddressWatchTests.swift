@@ -160,3 +160,13 @@ struct ListenAddressWatchTests {
         }
     }
 }
+
+extension ListenAddressWatch {
+    /// Starts a search if one is due, waits for its end, and returns its findings.
+    fileprivate mutating func poll(lastHeard: Instant, at now: Instant) -> [ListenAddressEvent] {
+        startSearchIfDue(lastHeard: lastHeard, at: now)
+        guard let descriptor = search?.descriptor else { return [] }
+        _ = try? Poll.wait(for: [descriptor], until: .now + .seconds(60))
+        return finishSearch(lastHeard: lastHeard, at: now)
+    }
+}

@@ -138,7 +138,7 @@ extension PeerSocketsTests {
             #expect(other.send([3], to: first) == .sent)
             _ = try sources(&sockets, atMost: 1)
         }
-        try sockets.listen(at: [second], keepingSourceAddresses: keepingOrigins)
+        try sockets.listen(at: [second], among: [], keepingSourceAddresses: keepingOrigins)
         #expect(sockets.addresses == [second, first])
         #expect(try origin(of: &sockets) == (hasAnswered && keepingOrigins ? first : second))
     }
@@ -151,7 +151,7 @@ extension PeerSocketsTests {
             boundTo: try #require(SocketAddress(host: "127.0.0.2", port: first.port)))
         var sockets = PeerSockets(common)
         #expect(throws: SystemError.self) {
-            try sockets.listen(at: [taken.localAddress], keepingSourceAddresses: true)
+            try sockets.listen(at: [taken.localAddress], among: [], keepingSourceAddresses: true)
         }
         #expect(sockets.addresses == [first])
         #expect(taken.localAddress.port == first.port)

@@ -62,10 +62,10 @@ struct Listeners {
     /// - Returns: The addresses that datagrams can be sent from.
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
-    mutating func listen(at addresses: [SocketAddress], sharingPortWith connected: [CInt])
-        throws(SystemError) -> [SocketAddress]
-    {
-        let machine = try SocketAddress.ownAddresses()
+    mutating func listen(
+        at addresses: [SocketAddress], among machine: [SocketAddress],
+        sharingPortWith connected: [CInt]
+    ) throws(SystemError) -> [SocketAddress] {
         var next = [try findOrOpenListener(at: addresses[0], sharingPortWith: connected)]
         for address in addresses.dropFirst() where !address.isWildcard {
             let others = connected + next.map(\.descriptor)

@@ -37,14 +37,16 @@ package struct PeerSockets: ~Copyable {
     /// - Parameters:
     ///   - addresses: The new ``ListenAddresses``, with the same port and wildcard address as
     ///     before.
+    ///   - machine: The addresses that this machine has.
     ///   - keepingSourceAddresses: Whether peers that have responded keep getting datagrams from
     ///     the same source address.
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
-    mutating func listen(at addresses: [SocketAddress], keepingSourceAddresses: Bool)
-        throws(SystemError)
-    {
-        let usable = try listeners.listen(at: addresses, sharingPortWith: connections.descriptors)
+    mutating func listen(
+        at addresses: [SocketAddress], among machine: [SocketAddress], keepingSourceAddresses: Bool
+    ) throws(SystemError) {
+        let usable = try listeners.listen(
+            at: addresses, among: machine, sharingPortWith: connections.descriptors)
         connections.setSourceAddresses(usable, keepingConfirmed: keepingSourceAddresses)
     }
 

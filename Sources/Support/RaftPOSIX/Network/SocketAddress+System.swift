@@ -95,6 +95,8 @@ extension SocketAddress {
     /// Returns the addresses of all interfaces of this machine, including loopback, each with port
     /// 0.
     ///
+    /// This can block for seconds, like a request of a ``RoutingSocket``.
+    ///
     /// - Throws: ``SystemError``, if the system cannot list them.
     package static func ownAddresses() throws(SystemError) -> [SocketAddress] {
         var first: UnsafeMutablePointer<ifaddrs>?
