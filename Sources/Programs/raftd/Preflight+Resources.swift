@@ -15,13 +15,14 @@ extension Preflight {
         } catch {
             report.add(.bad, "\(error)")
         }
+        let network = LocalNetwork()
         for floating in runOptions.service.addresses {
             let name = "floating address \(floating.description.printable)"
-            if floating.isBroadcast {
+            if network.isBroadcast(floating) {
                 report.add(.bad, "\(name) is its network's broadcast address; choose another")
             }
             do {
-                let placement = try floating.findInterfaceAndPrefix()
+                let placement = try network.placement(of: floating)
                 let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
                 report.add(
                     placement.problem == nil ? .good : .doubtful,
@@ -38,7 +39,7 @@ extension Preflight {
                 report.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
             }
-            guard floating.isAssignedLocally, !floating.isAssignedWithLifetime else { continue }
+            guard network.has(floating), !network.hasWithLifetime(floating) else { continue }
             report.add(
                 .doubtful,
                 "this machine has \(floating.host) already, and raftd takes it over; on every "

@@ -36,22 +36,21 @@ extension RunOptions {
     /// be transient.
     func floatingAddressConflict() throws(SystemError) -> ResourceError? {
         let peers = configuration.peers.map(\.address)
+        let literals = peers.map(\.literal)
+        let network = LocalNetwork()
         for floating in service.addresses {
-            let listed = configuration.peers.first {
-                $0.address.literal?.hostBytes == floating.address.hostBytes
-            }
-            if let listed { return floating.conflictError(with: listed.id) }
-            guard floating.isAssignedLocally else { continue }
-            if floating.isOnlySourceAddress(toReach: peers.compactMap(\.literal)) {
+            let listed = literals.firstIndex { $0?.hostBytes == floating.address.hostBytes }
+            if let listed { return floating.conflictError(with: configuration.peers[listed].id) }
+            if network.needs(floating, toReach: literals.compactMap(\.self)) {
                 return floating.conflictError(with: id)
             }
-            var resolver = try NameResolver(peers, addressBook)
-            try resolver.waitUntilDeadline(for: peers)
-            if floating.isOnlySourceAddress(toReach: peers.flatMap(resolver.addresses)) {
-                return floating.conflictError(with: id, mayBeTransient: true)
-            }
         }
-        return nil
+        guard service.addresses.contains(where: network.has) else { return nil }
+        var resolver = try NameResolver(peers, addressBook)
+        try resolver.waitUntilDeadline(for: peers)
+        let resolved = peers.flatMap(resolver.addresses)
+        return service.addresses.first { network.needs($0, toReach: resolved) }?
+            .conflictError(with: id, mayBeTransient: true)
     }
 }
 

@@ -136,7 +136,7 @@ package struct Daemon: ~Copyable {
         var network = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try NetworkInterfaceWatch(options.guardOptions.addresses)
         }
-        loop.add(network.checkInterfaces())
+        loop.add(network.checkAtStartup())
         let guardEnvironment = storeDriver.guardEnvironment(from: environment)
         let guardDriver = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try GuardDriver(

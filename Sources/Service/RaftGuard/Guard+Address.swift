@@ -35,7 +35,8 @@ extension Guard {
     /// When the floating addresses must be removed, even if some of the service's processes are
     /// still running.
     private var addressRemovalTime: Instant {
-        ((run?.leaseUntil ?? .zero) - GuardPlan.killMargin).orEarlier(exitDeadline)
+        ((run?.leaseUntil ?? .zero) - GuardPlan.killMargin - plan.extraRemovalTime)
+            .orEarlier(exitDeadline)
     }
 
     /// Adds the floating addresses to this machine, and schedules their first renewal.

@@ -26,6 +26,9 @@ package struct GuardPlan: Hashable, Sendable {
     /// it has ended.
     package let holdsAddress: Bool
 
+    /// How many floating addresses there are, if ``holdsAddress`` is true.
+    private let addressCount: Int
+
     /// Whether a cleanup command runs each time the service has ended.
     package let hasCleanup: Bool
 
@@ -63,13 +66,14 @@ package struct GuardPlan: Hashable, Sendable {
         hasCleanup: Bool = false, check: HealthCheckPlan? = nil, stopGrace: Duration = .seconds(10),
         plannedGrace: Duration? = nil, stopSignal: StopSignal = .terminate,
         stopsMainFirst: Bool = false,
-        service: ServiceKind = .command, holdsAddress: Bool = false,
+        service: ServiceKind = .command, holdsAddress: Bool = false, addressCount: Int = 1,
         electionTimeout: Duration = .milliseconds(300)
     ) {
         self.electionTimeout = electionTimeout
         stopTimeAtLeaseEnd = Timing.serviceStopAllowance(forTimeout: electionTimeout)
         self.service = service
         self.holdsAddress = holdsAddress
+        self.addressCount = addressCount
         self.hasCleanup = hasCleanup
         self.check = check
         self.stopGrace = stopGrace
@@ -135,6 +139,15 @@ extension GuardPlan {
     /// or frozen. The lifetime is shorter than that, because the kernel may remove the address a
     /// second late.
     package static let addressLifetime: UInt32 = 2
+
+    /// How much longer it may take to remove all floating addresses than to remove one.
+    ///
+    /// The removal begins that much earlier, because the last address must be gone before the next
+    /// leader adds the first. It never begins before the stop signal, while the lease can still be
+    /// extended.
+    var extraRemovalTime: Duration {
+        min(.microseconds(500) * max(0, addressCount - 1), stopTimeAtLeaseEnd)
+    }
 
     /// How often the guard renews the floating addresses.
     ///

@@ -111,6 +111,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// if none is left.
         case killLeftovers
         /// Remove the floating addresses, because the guard has failed to do so.
+        ///
+        /// This can block for seconds, so it comes after the actions that kill the service.
         case releaseAddress
         /// Perform an action on the systemd units in the guard's place.
         case unit(UnitAction)
@@ -287,7 +289,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
         if hasGuardReportedSilence { units.inheritSilence(at: now) }
         hasGuardReportedSilence = false
-        return [.killGuard] + kill + addressReleaseActions + [.killLeftovers]
+        // The removal can block for seconds, and the command of a dead guard is among the leftovers.
+        return [.killGuard] + kill + [.killLeftovers] + addressReleaseActions
     }
 
     private mutating func startReplacementGuard(at now: Instant) -> [Action] {

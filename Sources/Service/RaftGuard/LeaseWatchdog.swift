@@ -45,6 +45,9 @@ struct LeaseWatchdog: Hashable, Sendable {
     private var renewalDeadline: Instant?
     private let renewalTimeout: Duration
 
+    /// How long the guard may overrun the deadline of a stop, after which it removes the addresses.
+    private let stopTolerance: Duration
+
     /// What `raftd` has to do about a guard that may have missed a deadline.
     enum Action: Hashable {
         case nothing
@@ -83,6 +86,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// ready.
     init(_ plan: GuardPlan, at now: Instant, isCleaningUp: Bool = false) {
         renewalTimeout = plan.renewalTimeout
+        stopTolerance = Self.deadlineTolerance + plan.extraRemovalTime
         let cleanup = isCleaningUp ? GuardPlan.cleanupTimeout : .zero
         phase = .starting(readyBy: now + cleanup + Self.startTimeout)
     }
@@ -160,7 +164,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             stopBy.map { ($0 + Self.deadlineTolerance).orEarlier(startBy) } ?? startBy
         case .active(let lease, let stopBy, let startBy):
             min(
-                lease - Self.margin, stopBy.map { $0 + Self.deadlineTolerance } ?? lease,
+                lease - Self.margin, stopBy.map { $0 + stopTolerance } ?? lease,
                 startBy ?? lease)
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
         case .overdue(let since, let lease, let killed):

@@ -120,8 +120,9 @@ package struct ServiceOptions: Hashable, Sendable {
             }
             guard check != nil else { return "--check-on all needs --check-command" }
         }
+        var seen: Set<SocketAddress> = []
         for floating in addresses {
-            guard addresses.count(where: { $0.host == floating.host }) == 1 else {
+            guard seen.insert(floating.address).inserted else {
                 return "--floating-ip names \(floating.host) twice"
             }
             guard floating.interface != nil || !floating.address.isLinkLocal else {
@@ -134,7 +135,7 @@ package struct ServiceOptions: Hashable, Sendable {
 
 extension ParsedArguments {
     /// Parses all values of a repeatable flag, and drops duplicates.
-    fileprivate func parseDistinctFlagValues<Value: Equatable>(
+    fileprivate func parseDistinctFlagValues<Value: Hashable>(
         _ flag: Flag, _ expected: String, _ parse: (String) -> Value?
     ) throws(UsageError) -> [Value] {
         let count = values(flag).count
@@ -143,11 +144,12 @@ extension ParsedArguments {
             throw usageError("\(flag.name) is given \(count) times, but the limit is \(limit)")
         }
         var found: [Value] = []
+        var seen: Set<Value> = []
         for text in values(flag) {
             guard let value = parse(text) else {
                 throw invalidValueError(for: flag, expected: expected, found: text)
             }
-            if !found.contains(value) { found.append(value) }
+            if seen.insert(value).inserted { found.append(value) }
         }
         return found
     }

@@ -75,6 +75,19 @@ import Testing
         #expect(rig.time(of: .releaseAddress) == 290)
     }
 
+    @Test("the removal of many addresses begins earlier, but not before the stop signal")
+    func releaseOfManyAddresses() {
+        for (count, time) in [(1, 2_990), (401, 2_790), (2_000, 2_490)] as [(Int, UInt64)] {
+            var rig = GuardRig(
+                GuardPlan(holdsAddress: true, addressCount: count, electionTimeout: .seconds(3)))
+            rig.order(.start(Term(7), leaseUntil: instant(3_000)))
+            rig.handle(.addressHeld(isNew: true))
+            rig.handle(.spawned(.command, process: 812))
+            rig.advance(to: 3_000)
+            #expect(rig.time(of: .releaseAddress) == time)
+        }
+    }
+
     @Test("a released floating address is neither renewed nor announced while the service stops")
     func releasedAddress() {
         var rig = holder(until: 3_000)
@@ -132,7 +145,7 @@ import Testing
         #expect(supervisor.deadline == instant(2_000))
         #expect(
             supervisor.handle(.clockAdvanced, at: instant(2_000))
-                == [.killGuard, .releaseAddress, .killLeftovers])
+                == [.killGuard, .killLeftovers, .releaseAddress])
         #expect(
             supervisor.handle(.leftoversGone, at: instant(2_000)) == [.releaseAddress, .reportGone])
     }

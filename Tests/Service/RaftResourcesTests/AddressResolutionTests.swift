@@ -48,7 +48,11 @@ struct AddressResolutionTests {
             other.announcement(isRouter: false), own.announcement(isRouter: false), other.probe,
             try frames(about: host + "9", from: 2).announcement(isRouter: false),
         ]
-        #expect(
-            received.map(own.conflictingHardwareAddress) == [[2, 0, 0, 0, 0, 2], nil, nil, nil])
+        let hostBytes = try #require(FloatingAddress(host)).address.hostBytes
+        let holders = received.map { frame -> [UInt8]? in
+            let claim = AddressClaim(frame, ownHardwareAddress: [2, 0, 0, 0, 0, 1])
+            return claim?.hostBytes == hostBytes ? claim?.hardwareAddress : nil
+        }
+        #expect(holders == [[2, 0, 0, 0, 0, 2], nil, nil, nil])
     }
 }

@@ -50,11 +50,12 @@ struct FloatingAddressTests {
             ("10.9.0.9", "no interface has a network that contains 10.9.0.9"),
             ("10.0.1.99%idle0", "idle0 has no carrier"), ("10.0.1.99%idle1", "idle1 is down"),
         ]
+        let network = LocalNetwork()
         for (text, expected) in cases {
             let address = try floating(text)
-            let found = (try? address.findInterfaceAndPrefix())
+            let found = (try? network.placement(of: address))
                 .map { "\($0.interface.name)/\($0.prefix)" }
-            #expect(address.problem ?? found == expected)
+            #expect(network.problem(with: address) ?? found == expected)
         }
 
         let broadcasts = ["10.0.1.255", "10.0.255.255", "10.9.0.3/30"]
@@ -62,7 +63,9 @@ struct FloatingAddressTests {
             "10.0.1.254", "10.0.1.127/25", "10.0.7.255", "10.9.0.1/31", "10.9.0.255",
             "fd09::ffff:ffff/16",
         ]
-        #expect(try (broadcasts + others).filter { try floating($0).isBroadcast } == broadcasts)
+        #expect(
+            try (broadcasts + others).filter { try network.isBroadcast(floating($0)) } == broadcasts
+        )
     }
 
     @Test("an address that this machine already has, or needs to reach its peers, is recognized")
@@ -81,9 +84,10 @@ struct FloatingAddressTests {
         let address = try floating("10.0.1.9")
         for (addresses, peer, isNeeded) in cases {
             _ = try machine(eth0: addresses)
+            let network = LocalNetwork()
             let found = try [
-                address.isOnlySourceAddress(toReach: [floating(peer).address]),
-                address.isAssignedWithLifetime, address.isAssignedLocally,
+                network.needs(address, toReach: [floating(peer).address]),
+                network.hasWithLifetime(address), network.has(address),
             ]
             let isAssigned = addresses.contains(permanent) || addresses.contains(leased)
             #expect(found == [isNeeded, addresses.contains(leased), isAssigned], "\(addresses)")
@@ -108,7 +112,8 @@ struct FloatingAddressTests {
         for (changes, isNew) in cases {
             try machine.ip(changes)
             #expect(driver.needsRenewal() == isNew, "\(changes)")
-            #expect(driver.addOrRenew() == .addressHeld(isNew: isNew), "\(changes)")
+            let outcome = driver.addOrRenew(pausingAfter: .seconds(60))
+            #expect(outcome == .addressHeld(isNew: isNew), "\(changes)")
         }
         // The first address keeps its prefix although its network is gone, and gets a route.
         #expect(try assigned() == ["10.0.1.99/32%eth0", "10.9.0.9/24%eth0", "10.7.0.1/24%eth1"])
@@ -146,10 +151,10 @@ struct FloatingAddressTests {
             eth0: ["10.0.1.1/24", "fd00::1/64"], eth1: ["10.0.1.9/32", "fd00::9/128 nodad"])
         let cases = [("10.0.1.", "1", false), ("fd00::", "0", false), ("fd00::", "1", true)]
         for (network, forwarding, isRouter) in cases {
-            let holder = try floating("\(network)9").probeForAddressConflict(within: .seconds(15))
-            let free = try floating("\(network)99")
-            let nobody = try free.probeForAddressConflict(within: .milliseconds(3))
-            #expect(holder == "02:00:00:00:00:f2" && nobody == nil)
+            let (taken, free) = (try floating("\(network)9"), try floating("\(network)99"))
+            let conflict = try AddressProbe([free, taken]).findConflict(within: .seconds(15))
+            #expect(conflict == .init(address: taken, hardwareAddress: "02:00:00:00:00:f2"))
+            #expect(try AddressProbe([free]).findConflict(within: .milliseconds(3)) == nil)
 
             try machine.write("/proc/sys/net/ipv6/conf/eth0/forwarding", forwarding)
             let frames = AddressResolutionFrames(about: free.address, from: [2, 0, 0, 0, 0, 1])
@@ -166,6 +171,33 @@ struct FloatingAddressTests {
             }
             driver.release()
         }
+    }
+
+    @Test("1,024 addresses are probed together, and are renewed in steps that a release ends")
+    func manyAddresses() async {
+        await #expect(processExitsWith: .success) { try Self.checkManyAddresses() }
+    }
+
+    private static func checkManyAddresses() throws {
+        let machine = try machine(eth0: ["fd00::1/64"])
+        let addresses = try (0..<512).flatMap {
+            try ["10.9.\($0 / 200).\($0 % 200 + 1)/16%eth0", "fd00::1:\($0)"].map(floating)
+        }
+        try machine.ip(["address add fd00::1:511/128 dev eth1 nodad"])
+        let conflict = try AddressProbe(addresses).findConflict(within: .seconds(15))
+        #expect(conflict?.address == addresses.last)
+        try machine.ip(["address delete fd00::1:511/128 dev eth1"])
+
+        let driver = try FloatingAddressDriver(addresses, announces: true)
+        #expect(driver.addOrRenew() == .addressHeld(isNew: true))
+        #expect(driver.addOrRenew(pausingAfter: .zero) == nil)
+        while driver.isRenewing { _ = driver.addOrRenew() }
+        // Only the first IPv4 address brings the network.
+        #expect(try assigned().count { !$0.hasSuffix("/32%eth0") } <= 1)
+        #expect(addresses.suffix(2).allSatisfy(LocalNetwork().has))
+        _ = driver.addOrRenew(pausingAfter: .zero)
+        driver.release()
+        #expect(!driver.isRenewing && !addresses.contains(where: LocalNetwork().has))
     }
 
     @Test("each burst announces every address, and each address comes first in some burst")

@@ -176,11 +176,10 @@ def is_reported(watch, cluster):
     wait(lambda: f"{ADDRESS}/32" in ip(only_holder(watch), "address"), "it is added as /32")
 
 
-def reports_strays(watch, cluster):
+def reports_strays(cluster, follower):
     def strays():
         return [id for id, state in states(cluster).items() if state.get("strayFloatingIP")]
 
-    follower = only_holder(watch) % len(IDS) + 1
     ip(follower, f"address add {ADDRESS6}/128 dev lo")
     wait(lambda: strays() == [follower], "a follower reports an address from another program")
     said = subprocess.run([*cluster.prefix(follower), cluster.raftd, "--check", "--id", str(follower), *cluster.flags],
@@ -188,6 +187,21 @@ def reports_strays(watch, cluster):
     check(f"has {ADDRESS6} already, and raftd takes it over" in said, said)
     ip(follower, f"address delete {ADDRESS6}/128 dev lo")
     wait(lambda: not strays(), "the report ends with the address")
+
+
+def event_loop_asks_no_netlink(watch, cluster):
+    """A request can wait for seconds behind a driver, so only other threads follow new addresses and a reload."""
+    follower = only_holder(watch) % len(IDS) + 1
+    cluster.write("calls", "")
+    tracer = cluster.start(*cluster.network.prefix(follower), "strace", "-qq", "-yy", "-o", "calls",
+                           "-e", "trace=socket,sendto,sendmsg,write", "-p", str(cluster.peers[follower].pid))
+    wait(lambda: cluster.read("calls"), "strace has attached")
+    cluster.peers[follower].send_signal(signal.SIGHUP)
+    reports_strays(cluster, follower)
+    tracer.terminate()
+    tracer.wait()
+    requests = [call for call in cluster.read("calls").splitlines() if "NETLINK" in call]
+    check(not requests, f"the event loop has asked netlink: {requests[:3]}")
 
 
 def announces_ipv6(watch, cluster):
@@ -269,6 +283,28 @@ def keeps_its_network(cluster):
     check(has_routes(), "the host keeps its own networks")
 
 
+def moves_the_most_addresses(cluster):
+    """All 1,024 addresses leave a host that is cut off before the next one has any, although the service lingers."""
+    def count(host):
+        return sum(ip(host, "-brief address show eth0").count(prefix) for prefix in ("/32", "/128"))
+
+    addresses = [f"10.78.{1 + n // 200}.{1 + n % 200}" for n in range(1000)] + [f"fd78::1:{n}" for n in range(24)]
+    for host in IDS:
+        ip(host, f"address add 10.78.0.{host}/16 dev eth0")
+        ip(host, f"address add fd78::{host}/64 dev eth0 nodad")
+    cluster.configure(electionTimeoutMilliseconds=[3000, 4500])
+    cluster.flags = [*(f"--floating-ip={text}" for text in addresses), "--", "sh", "-c", "trap '' TERM; sleep 1000"]
+    for id in IDS:
+        cluster.start_peer(id, "--grace", "100ms")
+    old = wait(lambda: next((id for id in IDS if count(id) == len(addresses)), None), "a host has all addresses")
+    settles(cluster)
+    subprocess.run(["ip", "link", "set", f"host{old}", "nomaster"], check=True)
+    new = wait(lambda: next((id for id in IDS if id != old and count(id)), None), "they move", pause=0)
+    check(count(old) == 0, "the old host has none of them")
+    wait(lambda: count(new) == len(addresses), "the new host has all of them")
+    cluster.close()
+
+
 def inside(raftd, raftctl):
     network = Network()
     for host in [*IDS, CLIENT]:
@@ -289,7 +325,7 @@ def inside(raftd, raftctl):
             cluster.launch()
             settles(cluster)
             is_reported(watch, cluster)
-            reports_strays(watch, cluster)
+            event_loop_asks_no_netlink(watch, cluster)
             cluster.start_peer(fails_over(watch, service, cluster.kill, "kill -9"))
             settles(cluster)
             network.mend(fails_over(watch, service, network.cut, "the cable is pulled"))
@@ -307,6 +343,7 @@ def inside(raftd, raftctl):
             cluster.flags = flags[:2]
             needs_a_carrier(watch, cluster)
             keeps_its_network(cluster)
+            moves_the_most_addresses(cluster)
             wait(lambda: not watch.holders, "the address is on no host")
         except AssertionError as error:
             print(f"address: {error}; it is on {watch.holders}")

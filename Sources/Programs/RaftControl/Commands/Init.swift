@@ -117,7 +117,8 @@ extension Command {
         try setup.rejectCheckThatFindsPeer(installation.paths)
         try setup.checkThatNoName(resolvesTo: setup.service.options.addresses)
         try setup.checkThatNoNameIsMulticast()
-        if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
+        if let taken = setup.service.options.addresses.first(where: LocalNetwork().hasWithLifetime)
+        {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
@@ -211,10 +212,9 @@ extension ValidatedSetup {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedOnOtherMachines(isForced: isForced)
-        for address in service.options.addresses {
-            guard let hardwareAddress = try address.probeForAddressConflict() else { continue }
+        if let conflict = try AddressProbe(service.options.addresses).findConflict() {
             throw CommandError(
-                "another machine has \(address.address.hostText) already: \(hardwareAddress)")
+                "another machine has \(conflict.address.host) already: \(conflict.hardwareAddress)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)
         if !isForced { try checkPortIsClosedOnOtherMachines(isForced: false) }

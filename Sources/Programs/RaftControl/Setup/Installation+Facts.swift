@@ -15,11 +15,13 @@ extension Installation {
         )
         .filter { try FileUtilities.exists($0) && !canPeerRead($0, running: setup.service) }
         facts.overridingDropIn = try overridingDropIn()
-        for address in setup.service.options.addresses where address.isAssignedLocally {
-            let shown = try CompletedProcess("ip", ["-o", "address", "show", "to", address.host])
-            let words = shown.output.split(separator: " ").map(String.init)
-            guard words.count > 3, words[2].hasPrefix("inet") else { continue }
-            facts.addresses.append(.init(cidr: words[3], interface: words[1]))
+        let network = LocalNetwork()
+        for address in setup.service.options.addresses {
+            guard let found = network.assignments(of: address).first,
+                let interface = try network.interface(index: found.interface, for: address)
+            else { continue }
+            facts.addresses.append(
+                .init(cidr: "\(address.host)/\(found.prefix)", interface: interface.name))
         }
         return facts
     }

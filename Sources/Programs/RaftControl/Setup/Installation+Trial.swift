@@ -23,10 +23,8 @@ extension Installation {
         guard new.check != nil else { return trial }
         let running = try peerProcessID().flatMap(ServiceDefinition.init)?.options
         trial.knownChecks = [configuredService?.options.check, running?.check].compactMap(\.self)
-        trial.presentAddresses = (new.addresses + (running?.addresses ?? [])).filter(
-            \.isAssignedLocally
-        )
-        .map(\.host)
+        trial.presentAddresses = (new.addresses + (running?.addresses ?? []))
+            .filter(LocalNetwork().has).map(\.host)
         if !new.units.isEmpty {
             trial.canCheckPassHere = try new.units.allSatisfy {
                 ["active", "reloading"].contains(try unitProperty("ActiveState", of: "\($0)"))

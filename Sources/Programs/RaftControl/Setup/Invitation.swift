@@ -35,9 +35,10 @@ struct SharedClusterFiles: Equatable {
         let old = old.applying(moves)
         let oldSettings = old.shellArguments + ClusterFileEditor(old.clusterFileText).otherSettings
         let newSettings = shellArguments + ClusterFileEditor(clusterFileText).otherSettings
+        let (oldSet, newSet) = (Set(oldSettings), Set(newSettings))
         return moves.map { "Moved: \($0.old.host) to \($0.new.host)" }
-            + oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
-            + newSettings.filter { !oldSettings.contains($0) }.map { "Added: \($0)" }
+            + oldSettings.filter { !newSet.contains($0) }.map { "Removed: \($0)" }
+            + newSettings.filter { !oldSet.contains($0) }.map { "Added: \($0)" }
             + (keyFileText == old.keyFileText ? [] : ["Replaced: the key file"])
     }
 

@@ -16,7 +16,7 @@ struct CloneWatch {
 
     private let query: OriginalQuery
     private let codec: DatagramCodec
-    private let monitor: InterfaceMonitor?
+    private var addressReader: NetworkReader<[SocketAddress]?>?
     private var jobs: BackgroundJobs<[SocketAddress], OriginalQuery.Outcome>
 
     /// Asks for the original of a peer that has locked its data directory, but does not listen yet.
@@ -26,7 +26,9 @@ struct CloneWatch {
         throws(HostFailure)
     {
         // Only a peer with a name can take part from a new address.
-        monitor = listed.isName ? try? InterfaceMonitor() : nil
+        if listed.isName {
+            addressReader = try? NetworkReader { try? SocketAddress.ownAddresses() }
+        }
         let machineAddresses = try HostFailure.wrappingSystemError(SocketAddress.ownAddresses)
         let query = OriginalQuery(
             cluster: files.configuration.cluster, id: files.id, disk: files.storage.diskID,
@@ -58,7 +60,7 @@ struct CloneWatch {
     }
 
     func watchDescriptors(with peerIO: inout PeerIO) {
-        peerIO.watch(monitor?.descriptor)
+        peerIO.watch(addressReader?.descriptor)
         peerIO.watch(jobs.descriptor)
     }
 
@@ -66,11 +68,10 @@ struct CloneWatch {
     ///
     /// - Throws: `HostFailure.copiedDisk` if the original has answered.
     mutating func advance(after peerIO: borrowing PeerIO) throws(HostFailure) {
-        if peerIO.isReady(monitor?.descriptor) {
-            monitor?.drainNotifications()
-            if let addresses = try? SocketAddress.ownAddresses() {
-                search.updateMachineAddresses(addresses)
-            }
+        if peerIO.isReady(addressReader?.descriptor),
+            case let addresses?? = addressReader?.advance(at: .now)
+        {
+            search.updateMachineAddresses(addresses)
         }
         if peerIO.isReady(jobs.descriptor), let outcome = jobs.nextResult() {
             try finishQuery(outcome)
@@ -83,6 +84,7 @@ struct CloneWatch {
     /// Clients are always answered. The watch's own query is not, because a router may forward the
     /// former address to this machine, which would then take itself for the original.
     mutating func admits(_ datagram: IncomingDatagram) throws(HostFailure) -> Bool {
+        guard !mayHaveReachedUnknownAddress(datagram) else { return false }
         guard search.isOpen else { return true }
         guard codec.isQuery(datagram.bytes) else {
             let isAdmitted = search.admitsPeer(at: datagram.source)
@@ -91,6 +93,17 @@ struct CloneWatch {
         }
         if case .query(.state, query.sequence)? = try? codec.decode(datagram.bytes) { return false }
         return true
+    }
+
+    /// Returns whether a peer's datagram may have arrived at a new address that is still being read.
+    ///
+    /// The routing table says so without waiting for the kernel's lock. Other datagrams pass, so
+    /// that a read that is stuck costs a leader nothing.
+    private func mayHaveReachedUnknownAddress(_ datagram: IncomingDatagram) -> Bool {
+        guard addressReader?.isOutdated == true, !codec.isQuery(datagram.bytes) else {
+            return false
+        }
+        return datagram.source.localSourceAddress?.isLocal(among: search.machineAddresses) != true
     }
 
     private mutating func startQueryIfDue() throws(HostFailure) {

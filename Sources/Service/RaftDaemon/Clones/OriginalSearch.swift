@@ -33,7 +33,7 @@ struct OriginalSearch {
 
     private let id: NodeID
     private let name: String
-    private var machineAddresses: [SocketAddress]
+    private(set) var machineAddresses: [SocketAddress]
     private var ruledOut: [SocketAddress] = []
     private var attemptsLeft = attemptLimit
     private var nextAttemptTime = Instant.zero
@@ -63,9 +63,8 @@ struct OriginalSearch {
 
     /// Makes a query due if the machine has gained an address.
     mutating func updateMachineAddresses(_ addresses: [SocketAddress]) {
-        let hasGained = addresses.contains {
-            book.mayRemember($0) && !machineAddresses.contains($0)
-        }
+        let hasGained = Set(addresses).subtracting(machineAddresses).contains(
+            where: book.mayRemember)
         machineAddresses = addresses
         guard hasGained else { return }
         updateFormerAddresses()

@@ -73,7 +73,8 @@ package struct GuardOptions: Hashable, Sendable {
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, stopGrace: grace,
             plannedGrace: plannedGrace, stopSignal: stopSignal, stopsMainFirst: stopsMainFirst,
             service: serviceKind,
-            holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
+            holdsAddress: !addresses.isEmpty, addressCount: addresses.count,
+            electionTimeout: electionTimeout)
     }
 
     private var serviceKind: GuardPlan.ServiceKind {

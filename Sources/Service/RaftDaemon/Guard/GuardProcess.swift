@@ -122,7 +122,8 @@ package final class GuardProcess {
     /// must not keep running without a guard.
     private func killServiceAfterError() {
         _ = resources.units?.perform(.kill)
-        resources.addresses?.release()
+        // The removal comes last, because it can block.
+        defer { resources.addresses?.release() }
         let deadline = Instant.now + GuardPlan.longestLifeAfterDaemon
         while Instant.now < deadline {
             _ = tasks.killAll()
@@ -134,7 +135,8 @@ package final class GuardProcess {
     private func waitAndHandleEvents() throws(SystemError) -> Bool {
         tasks.continueTerminating(until: logic.deadline)
         timer.set(to: logic.deadline)
-        _ = try Poll.wait(for: descriptors, until: nil)
+        let isRenewing = resources.addresses?.isRenewing == true
+        _ = try Poll.wait(for: descriptors, until: isRenewing ? .zero : nil)
         while signals.next() != nil {}
         return try handlePendingEvents()
     }
@@ -172,11 +174,16 @@ package final class GuardProcess {
         // of those that it has not reached.
         if tasks.isStopSignalPending, handleInput(.clockAdvanced) { return true }
         if try handleExitedChildren() || handleInput(.clockAdvanced) { return true }
-        if resources.addresses?.needsRenewal() == true, handleInput(.addressNeedsRenewal) {
-            return true
-        }
+        if let input = attendToAddresses(), handleInput(input) { return true }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
         return needsReapAfterKill ? try handleExitedChildren() : false
+    }
+
+    /// Continues a paused renewal of the floating addresses, or finds out whether they need one.
+    private func attendToAddresses() -> GuardInput? {
+        guard let addresses = resources.addresses else { return nil }
+        if addresses.isRenewing { return addresses.addOrRenew() }
+        return addresses.needsRenewal() ? .addressNeedsRenewal : nil
     }
 
     /// Handles the child processes that have exited, and returns whether the guard should exit.
@@ -228,7 +235,7 @@ package final class GuardProcess {
         case .kill(let task): tasks.kill(task)
         case .findSuspendedProcess:
             return [.suspensionChecked(suspendedProcess: tasks.suspendedProcess)]
-        case .holdAddress: return resources.addresses.map { [$0.addOrRenew()] } ?? []
+        case .holdAddress: return resources.addresses?.addOrRenew().map { [$0] } ?? []
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []

@@ -129,7 +129,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         if let contents = settingsReader.advance(settingsFiles, at: now) {
             inputs += applyReloadedSettings(contents)
         }
-        if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.checkInterfaces() }
+        if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.advance(at: now) }
         if let inspection = serviceWatch.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
         historyWriter?.advance()

@@ -66,7 +66,7 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     /// The IP address in its shortest text form, without the prefix and the interface.
     package var host: String { address.hostText }
 
-    private var bitWidth: Int { address.family == .ipv4 ? 32 : 128 }
+    var bitWidth: Int { address.family == .ipv4 ? 32 : 128 }
 
     /// Returns whether a text, such as a shell command, contains this address in any notation.
     package func isMentioned(in command: String) -> Bool {
@@ -75,94 +75,11 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
             .contains { SocketAddress(host: String($0), port: 0) == address }
     }
 
-    /// Determines the interface and prefix length with which to add the address on this machine.
-    ///
-    /// - Throws: ``ResourceError`` if this machine lacks the interface or the network.
-    package func findInterfaceAndPrefix() throws(ResourceError) -> InterfaceAndPrefix {
-        let routing = try ResourceError.wrappingSystemErrors(for: host, RoutingSocket.init)
-        return try findInterfaceAndPrefix(among: readLocalAddresses(routing), routing)
-    }
-
-    /// Why this machine currently cannot serve clients at the address, or `nil` if it can.
-    package var problem: String? {
-        do { return try findInterfaceAndPrefix().problem } catch { return "\(error)" }
-    }
-
-    /// Whether the address is assigned to any interface of this machine, no matter which program
-    /// added it.
-    package var isAssignedLocally: Bool { localAddresses.contains { $0.address == address } }
-
-    /// Whether the address is assigned to this machine with a limited lifetime, for example by
-    /// another `raftd` or by DHCP.
-    package var isAssignedWithLifetime: Bool {
-        localAddresses.contains { $0.address == address && !$0.isPermanent }
-    }
-
-    /// Returns whether this machine depends on the address to reach the given peers.
-    ///
-    /// That is the case if the address is assigned here, and the machine has no other address to
-    /// reach them from.
-    package func isOnlySourceAddress(toReach peers: [SocketAddress]) -> Bool {
-        let localAddresses = localAddresses.filter { !$0.address.isLoopback }
-        guard let own = localAddresses.first(where: { $0.address == address }),
-            !localAddresses.contains(where: { $0.address != address && $0.networkContains(address) }
-            )
-        else { return false }
-        let isOnlyAddress = own.isPermanent && localAddresses == [own]
-        return peers.contains(where: own.networkContains) || isOnlyAddress
-    }
-
     /// Returns the error that this address belongs to a peer.
     package func conflictError(with peer: NodeID, mayBeTransient: Bool = false) -> ResourceError {
         ResourceError(
             "--floating-ip \(host) is the address of peer \(peer): choose an address that no "
                 + "machine has", mayBeTransient: mayBeTransient)
-    }
-
-    /// Whether this is the broadcast address of its IPv4 network, which is the network's last
-    /// address.
-    ///
-    /// A /31 network has no broadcast address (RFC 3021).
-    package var isBroadcast: Bool {
-        let known = localAddresses.filter { $0.address != address && $0.networkContains(address) }
-        let ones = (~address.hostBytes.reduce(0) { $0 << 8 | UInt32($1) }).trailingZeroBitCount
-        let length = known.map(\.prefix).max() ?? prefix ?? bitWidth
-        return bitWidth == 32 && length < 31 && length + ones >= 32
-    }
-
-    private var localAddresses: [InterfaceAddress] {
-        (try? readLocalAddresses(RoutingSocket())) ?? []
-    }
-
-    /// Returns the addresses of this machine that are in the same family (IPv4 or IPv6) as the
-    /// floating address.
-    func readLocalAddresses(_ routing: RoutingSocket) throws(ResourceError) -> [InterfaceAddress] {
-        try ResourceError.wrappingSystemErrors(for: host) { () throws(SystemError) in
-            try routing.addresses(address.family)
-        }
-    }
-
-    func findInterfaceAndPrefix(
-        among present: [InterfaceAddress], _ routing: RoutingSocket
-    ) throws(ResourceError) -> InterfaceAndPrefix {
-        let networks = present.filter { $0.address != address && $0.networkContains(address) }
-        let nearest = networks.max { $0.prefix < $1.prefix }
-        guard interface != nil || nearest != nil else {
-            throw ResourceError("no interface has a network that contains \(host)")
-        }
-        let found = try ResourceError.wrappingSystemErrors(for: host) { () throws(SystemError) in
-            try routing.lookUpInterface(
-                named: interface, index: interface == nil ? nearest?.interface ?? 0 : 0)
-        }
-        guard let found else {
-            throw ResourceError("there is no interface \((interface ?? "for \(host)").printable)")
-        }
-        // If the interface already has the network, the address is added as /32 or /128. With the
-        // network's prefix, it could become the primary address. It would then be the source of
-        // outgoing traffic, and removing it would also remove the machine's own address.
-        let hasNetwork = networks.contains { $0.interface == found.index }
-        return InterfaceAndPrefix(
-            interface: found, prefix: hasNetwork ? bitWidth : prefix ?? bitWidth)
     }
 }
 

@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftCommandLine
 package import RaftGuard
 internal import RaftPOSIX
@@ -5,19 +6,29 @@ internal import RaftPOSIX
 /// Adds, announces and removes the floating IP addresses of this machine.
 ///
 /// The guard decides when to do so, and this class makes the system calls. Each operation takes
-/// only a few calls, and starts no process. `raftd` has an instance of its own, to remove the
+/// one or two calls per address, and starts no process. `raftd` has an instance of its own, to remove the
 /// addresses if the guard fails.
 ///
 /// The addresses are added with a lifetime of a few seconds, which the guard keeps renewing with
-/// ``addOrRenew()``. So the kernel removes them even if `raftd` and its guard are both killed.
+/// ``addOrRenew(pausingAfter:)``. So the kernel removes them even if `raftd` and its guard are both
+/// killed.
 package final class FloatingAddressDriver {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
     private let ethernetSocket: EthernetSocket?
     private let interfaceWatch: InterfaceMonitor?
 
-    /// The addresses as they were last added, each with its interface and prefix length.
+    /// The addresses as they were last added, in the order of `addresses`, or an empty list.
     private var held: [AddedAddress] = []
+
+    private var pausedPass: Pass?
+
+    /// The progress of adding or renewing all addresses once.
+    private struct Pass {
+        let network: LocalNetwork
+        var added: [AddedAddress] = []
+        var isNew = false
+    }
 
     private typealias AddedAddress = (
         address: InterfaceAddress, placement: FloatingAddress.InterfaceAndPrefix
@@ -56,51 +67,61 @@ package final class FloatingAddressDriver {
     /// interface or network has changed.
     package func needsRenewal() -> Bool {
         guard !held.isEmpty, interfaceWatch?.drainNotifications() == true else { return false }
+        let network = LocalNetwork(routing)
         return zip(addresses, held).contains { floating, held in
-            let present = (try? floating.readLocalAddresses(routing)) ?? []
-            return !present.contains(held.address)
-                || (try? floating.findInterfaceAndPrefix(among: present, routing)) != held.placement
+            !network.assignments(of: floating).contains(held.address)
+                || (try? network.placement(of: floating)) != held.placement
         }
     }
 
+    /// Whether ``addOrRenew(pausingAfter:)`` has paused, and must be called again.
+    package var isRenewing: Bool { pausedPass != nil }
+
     /// Adds the floating addresses or renews their lifetime, and returns the outcome as an input
     /// for the guard.
-    package func addOrRenew() -> GuardInput {
-        var isNew = false
-        var added: [AddedAddress] = []
-        do throws(ResourceError) {
-            for floating in addresses {
-                let present = try floating.readLocalAddresses(routing)
-                let placement = try floating.findInterfaceAndPrefix(among: present, routing)
-                let index = placement.interface.index
-                // An existing address keeps its prefix length. With another length, the kernel
-                // would add an IPv4 address a second time.
-                let known = present.first {
-                    $0.address == floating.address && $0.interface == index
-                }
-                // The prefix does not get shorter, because a missing network may return, and the
-                // floating address must not become its primary address.
-                let last = held.first { $0.address.address == floating.address }
-                let prefix = known?.prefix ?? max(placement.prefix, last?.address.prefix ?? 0)
-                let address = InterfaceAddress(
-                    floating.address, prefix: prefix, on: index, isPermanent: false)
-                try addAddress(address, to: placement.interface)
-                if placement.prefix < prefix {
-                    // This fails while the interface is down, which `raftd` reports separately.
-                    try? routing.addRoute(
-                        from: address, prefix: placement.prefix,
-                        forSeconds: GuardPlan.addressLifetime)
-                }
-                added.append((address, placement))
-                // If the interface has changed, for example by regaining its carrier, the
-                // neighbours may have missed the announcements.
-                isNew = isNew || known == nil || last?.placement.interface != placement.interface
+    ///
+    /// The kernel can take half a second to renew 1,000 IPv6 addresses, and the guard must meet its
+    /// deadlines meanwhile. So a renewal pauses after the given time and returns `nil`, and the next
+    /// call continues it. The first addition never pauses.
+    package func addOrRenew(pausingAfter limit: Duration = .milliseconds(5)) -> GuardInput? {
+        var pass = pausedPass.take() ?? Pass(network: LocalNetwork(routing))
+        let pauseTime = Instant.now + limit
+        while pass.added.count < addresses.count {
+            do { try addNextAddress(in: &pass) } catch { return .addressRefused("\(error)") }
+            if !held.isEmpty, pass.added.count < addresses.count, Instant.now >= pauseTime {
+                pausedPass = pass
+                return nil
             }
-        } catch {
-            return .addressRefused("\(error)")
         }
-        held = added
-        return .addressHeld(isNew: isNew)
+        held = pass.added
+        return .addressHeld(isNew: pass.isNew)
+    }
+
+    private func addNextAddress(in pass: inout Pass) throws(ResourceError) {
+        let floating = addresses[pass.added.count]
+        let last = held.isEmpty ? nil : held[pass.added.count]
+        let placement = try pass.network.placement(of: floating)
+        let index = placement.interface.index
+        // An existing address keeps its prefix length. With another length, the kernel would add an
+        // IPv4 address a second time.
+        let known = pass.network.assignments(of: floating).first { $0.interface == index }
+        // The prefix does not get shorter, because a missing network may return, and the floating
+        // address must not become its primary address.
+        let prefix = known?.prefix ?? max(placement.prefix, last?.address.prefix ?? 0)
+        let address = InterfaceAddress(
+            floating.address, prefix: prefix, on: index, isPermanent: false)
+        try addAddress(address, to: placement.interface)
+        // The address may bring the network of those that follow.
+        if known == nil { pass.network.insert(address) }
+        if placement.prefix < prefix {
+            // This fails while the interface is down, which `raftd` reports separately.
+            try? routing.addRoute(
+                from: address, prefix: placement.prefix, forSeconds: GuardPlan.addressLifetime)
+        }
+        pass.added.append((address, placement))
+        // If the interface has changed, for example by regaining its carrier, the neighbours may
+        // have missed the announcements.
+        if known == nil || last?.placement.interface != placement.interface { pass.isNew = true }
     }
 
     private func addAddress(
@@ -121,11 +142,14 @@ package final class FloatingAddressDriver {
     /// limits ARP drops the end of a burst, and would otherwise miss the same addresses each time.
     package func announce() {
         var generator = SystemGenerator()
+        let ipv6Interfaces = held.filter { $0.address.address.family == .ipv6 }
+            .map(\.placement.interface)
+        let routers = Set(ipv6Interfaces).filter(\.forwardsIPv6)
         for (held, placement) in held.shuffled(using: &generator) {
             let interface = placement.interface
             guard let hardwareAddress = interface.hardwareAddress else { continue }
             let frame = AddressResolutionFrames(about: held.address, from: hardwareAddress)
-                .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)
+                .announcement(isRouter: routers.contains(interface))
             try? ethernetSocket?.send(frame, through: interface.index)
         }
     }
@@ -138,14 +162,13 @@ package final class FloatingAddressDriver {
     /// A failed removal is ignored, because an address that `raftd` has added expires by itself.
     package func release() {
         held = []
+        pausedPass = nil
+        let network = LocalNetwork(routing)
         for floating in addresses {
-            let present = (try? floating.readLocalAddresses(routing)) ?? []
-            for found in present where found.address == floating.address {
+            for found in network.assignments(of: floating) {
                 let isOwn =
                     !found.isPermanent
-                    || (try? floating.findInterfaceAndPrefix(among: present, routing))?.interface
-                        .index
-                        == found.interface
+                    || (try? network.placement(of: floating))?.interface.index == found.interface
                 if isOwn { try? routing.remove(found) }
             }
         }

@@ -1,7 +1,6 @@
-internal import Raft
 internal import RaftPOSIX
 
-/// Builds and parses the Ethernet frames with which a machine announces an IP address or asks who
+/// Builds the Ethernet frames with which a machine announces an IP address or asks who
 /// has it.
 ///
 /// IPv4 uses ARP (RFC 5227), and IPv6 uses neighbour discovery (RFC 4861).
@@ -45,18 +44,6 @@ struct AddressResolutionFrames {
         return icmpv6Frame([135] + zeros(7) + address, from: zeros(16), to: group)
     }
 
-    /// Returns the sender's Ethernet address if the frame shows that another machine has the IP
-    /// address, and `nil` otherwise.
-    func conflictingHardwareAddress(in frame: [UInt8]) -> [UInt8]? {
-        func frameBytes(_ start: Int, _ count: Int) -> [UInt8] {
-            Array(frame.dropFirst(start).prefix(count))
-        }
-        let isAdvertisement = frameBytes(20, 1) == [58] && frameBytes(54, 1) == [136]
-        let isNeighbourClaim = isAdvertisement && frameBytes(62, 16) == address
-        let isClaim = isIPv4 ? frameBytes(28, 4) == address : isNeighbourClaim
-        return isClaim && frameBytes(6, 6) != ownHardwareAddress ? frameBytes(6, 6) : nil
-    }
-
     private func zeros(_ count: Int) -> [UInt8] { Array(repeating: 0, count: count) }
 
     /// Returns a broadcast ARP request for the address, with the given sender IP address.
@@ -86,39 +73,21 @@ struct AddressResolutionFrames {
     }
 }
 
-extension FloatingAddress {
-    /// Probes the local network three times to find out whether another machine has the address.
-    ///
-    /// - Returns: The Ethernet address of that machine, or `nil` if no machine replies within
-    ///   `timeout`.
-    /// - Throws: ``ResourceError`` if the interface is missing or has no carrier, or if this
-    ///   process lacks `CAP_NET_RAW`.
-    package func probeForAddressConflict(
-        within timeout: Duration = .milliseconds(600)
-    ) throws(ResourceError) -> String? {
-        let placement = try findInterfaceAndPrefix()
-        if let problem = placement.problem { throw ResourceError(problem) }
-        guard let own = placement.interface.hardwareAddress else { return nil }
-        let frames = AddressResolutionFrames(about: address, from: own)
-        let index = placement.interface.index
-        let conflictingAddress = try ResourceError.wrappingSystemErrors(for: host) {
-            () throws(SystemError) -> [UInt8]? in
-            let socket = try EthernetSocket(receiving: frames.etherType, on: index)
-            for _ in 0..<3 {
-                try socket.send(frames.probe, through: index)
-                let end = Instant.now + timeout / 3
-                while Instant.now < end {
-                    _ = try Poll.wait(for: [socket.descriptor], until: end)
-                    if let conflictingAddress = socket.receive().flatMap(
-                        frames.conflictingHardwareAddress)
-                    {
-                        return conflictingAddress
-                    }
-                }
-            }
-            return nil
+/// The statement of an ARP frame or a neighbour advertisement that its sender has an IP address.
+struct AddressClaim {
+    let hostBytes: [UInt8]
+    let hardwareAddress: [UInt8]
+
+    /// Parses an Ethernet frame, and fails if it is of another kind or comes from this machine.
+    init?(_ frame: [UInt8], ownHardwareAddress: [UInt8]) {
+        func bytes(_ start: Int, _ count: Int) -> [UInt8] {
+            Array(frame.dropFirst(start).prefix(count))
         }
-        return conflictingAddress?.map(\.hexadecimal).joined(separator: ":")
+        let isARP = bytes(12, 2) == [8, 6]
+        let isAdvertisement = bytes(20, 1) == [58] && bytes(54, 1) == [136]
+        guard isARP || isAdvertisement, bytes(6, 6) != ownHardwareAddress else { return nil }
+        hostBytes = isARP ? bytes(28, 4) : bytes(62, 16)
+        hardwareAddress = bytes(6, 6)
     }
 }
 

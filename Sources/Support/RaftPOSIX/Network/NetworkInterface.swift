@@ -39,11 +39,25 @@ package struct InterfaceAddress: Hashable, Sendable {
 
     /// Returns whether `other` lies in the subnet of this address.
     package func networkContains(_ other: SocketAddress) -> Bool {
-        guard other.family == address.family else { return false }
-        return zip(address.hostBytes, other.hostBytes).enumerated().allSatisfy { index, bytes in
-            let ignored = max(0, (index + 1) * 8 - prefix)
-            return (bytes.0 ^ bytes.1) >> ignored == 0
-        }
+        Subnet(of: other, prefix: prefix) == Subnet(of: address, prefix: prefix)
+    }
+}
+
+/// The IP addresses that begin with the same bits.
+package struct Subnet: Hashable, Sendable {
+    private let family: SocketAddress.Family
+    private let prefix: Int
+    private let leadingBits: UInt128
+
+    /// Creates the subnet with this prefix length that contains an address.
+    package init(of address: SocketAddress, prefix: Int) {
+        family = address.family
+        self.prefix = prefix
+        leadingBits =
+            switch address.host {
+            case .ipv4(let bits): UInt128(bits) >> (32 - prefix)
+            case .ipv6(let high, let low, _): (UInt128(high) << 64 | UInt128(low)) >> (128 - prefix)
+            }
     }
 }
 

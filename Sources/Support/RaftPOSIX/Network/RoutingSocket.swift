@@ -4,7 +4,9 @@ import Glibc
 /// A netlink socket that queries this machine's network interfaces and changes their addresses (see
 /// `rtnetlink(7)`).
 ///
-/// The kernel replies during the system call that sends the request, so no method has to wait.
+/// A request can block for seconds, although the socket is non-blocking. It waits for the kernel's
+/// lock on the network configuration (the RTNL), which a driver may hold during a self-test or a
+/// reset. So an event loop must not make a request while the service runs.
 package final class RoutingSocket {
     private let ownedDescriptor: FileDescriptor
     private var sequence: UInt32 = 0
@@ -25,7 +27,7 @@ package final class RoutingSocket {
     /// The type numbers of the netlink attributes of addresses (`IFA_`), links (`IFLA_`) and routes
     /// (`RTA_`).
     private enum AttributeType {
-        static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6
+        static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6, flags: UInt16 = 8
         static let hardwareAddress: UInt16 = 1, name: UInt16 = 3, carrierChanges: UInt16 = 35
         static let destination: UInt16 = 1, interface: UInt16 = 4, metric: UInt16 = 6
         static let source: UInt16 = 7, expiry: UInt16 = 23
@@ -34,6 +36,9 @@ package final class RoutingSocket {
     /// The address flags `IFA_F_NODAD`, which skips duplicate address detection, and
     /// `IFA_F_PERMANENT`.
     private static let noDuplicateDetection: UInt8 = 0x02, permanent: UInt8 = 0x80
+
+    /// The flag `IFA_F_NOPREFIXROUTE`, which only fits into an attribute.
+    private static let noPrefixRoute: UInt32 = 0x200
 
     /// The maximum number of bytes that the kernel puts into one reply.
     private static let maximumReplySize = 32_768
@@ -102,8 +107,13 @@ package final class RoutingSocket {
     package func add(_ address: InterfaceAddress, forSeconds lifetime: UInt32) throws(SystemError) {
         let isIPv6 = address.address.family == .ipv6
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
-        let body = Self.addressMessageBody(
+        var body = Self.addressMessageBody(
             for: address, flags: isIPv6 ? Self.noDuplicateDetection : 0)
+        if isIPv6, address.prefix == 128 {
+            // A route to the address itself is useless, and each route slows every removal down.
+            let flags = UInt32(Self.noDuplicateDetection) | Self.noPrefixRoute
+            body += Self.encodeAttribute(AttributeType.flags, flags.hostOrder)
+        }
         _ = try sendNetlinkRequest(
             .newAddress, .upsert, body + Self.encodeAttribute(AttributeType.lifetimes, lifetimes))
     }
@@ -213,13 +223,13 @@ package final class InterfaceMonitor {
         }
     }
 
-    /// Reads and discards up to 64 pending change notifications.
+    /// Reads and discards up to 1,024 pending change notifications.
     ///
     /// An overflow of the socket's buffer counts as a change too.
     ///
     /// - Returns: Whether there was at least one change.
-    @discardableResult package func drainNotifications() -> Bool {
-        let changeCount = (0..<64).first { _ in
+    package func drainNotifications() -> Bool {
+        let changeCount = (0..<1_024).first { _ in
             (try? ownedDescriptor.read(maximumBytes: 16)) == .wouldBlock
         }
         return changeCount != 0

@@ -50,8 +50,9 @@ extension Installation {
         }
 
         var checkableFiles = new.applying(update.pendingMoves.map(\.reversed))
+        let network = LocalNetwork()
         if update.isOwnMovePending,
-            new.service.options.addresses.contains(where: { $0.problem != nil })
+            new.service.options.addresses.contains(where: { network.problem(with: $0) != nil })
         {
             checkableFiles.service = old.service
         }

@@ -18,11 +18,10 @@ extension ValidatedSetup {
     )
         throws
     {
-        let clusterAddresses =
-            old.options.addresses.map(\.host)
-            + view.reports.compactMap(\.command?.addresses).flatMap {
-                $0.split(separator: " ").map(String.init)
-            }
+        let reported = view.reports.compactMap(\.command?.addresses).flatMap {
+            $0.split(separator: " ").map(String.init)
+        }
+        let clusterAddresses = Set(old.options.addresses.map(\.host) + reported)
         let newAddresses = files.service.options.addresses.filter {
             !clusterAddresses.contains($0.host)
         }
@@ -30,13 +29,17 @@ extension ValidatedSetup {
         // A witness, or a machine that is yet to move, may be on another network, where it cannot
         // test the address.
         let mustReachAddresses = service == files.service && isOnFinalNetwork
-        for address in newAddresses where mustReachAddresses || address.problem == nil {
-            guard
-                let conflictingMachine = address.isAssignedLocally
-                    ? "this machine"
-                    : try address.probeForAddressConflict().map({ "another machine (\($0))" })
-            else { continue }
-            throw CommandError("\(conflictingMachine) has \(address.host) already")
+        let network = LocalNetwork()
+        let testable = newAddresses.filter {
+            mustReachAddresses || network.problem(with: $0) == nil
+        }
+        if let own = testable.first(where: network.has) {
+            throw CommandError("this machine has \(own.host) already")
+        }
+        if let conflict = try AddressProbe(testable).findConflict() {
+            throw CommandError(
+                "another machine (\(conflict.hardwareAddress)) has \(conflict.address.host) already"
+            )
         }
     }
 
