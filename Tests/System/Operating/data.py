@@ -21,6 +21,9 @@ from systemd import check, wait
 
 STALE = "Keep a stale copy from starting"
 OVERRIDE = "Override the refusal"
+PASSWORD_FILE = "/etc/raft/redis.password"
+AUTH = f"REDISCLI_AUTH=$(cat {PASSWORD_FILE})"
+REDIS_CLI = ("sh", "-c", f'{AUTH} exec redis-cli "$@"', "sh")
 
 
 class Writer(threading.Thread):
@@ -59,6 +62,11 @@ class Writer(threading.Thread):
 
 
 def ask_redis(command, timeout=0.3):
+    """The lines of the reply to a client that has the password; none if no Redis answers."""
+    return send_to_redis(f"AUTH {RedisSite.password}\r\n{command}", timeout)[1:]
+
+
+def send_to_redis(command, timeout):
     """The lines of the reply at the floating address; none if no Redis answers there."""
     try:
         with socket.create_connection((ADDRESS, 6379), timeout) as connection:
@@ -72,6 +80,7 @@ def ask_redis(command, timeout=0.3):
 class RedisSite(Site):
     sections = (STALE, OVERRIDE)
     writer = None
+    password = ""
 
 
 def number(host, *command):
@@ -81,16 +90,16 @@ def number(host, *command):
 
 
 def counter(host):
-    return number(host, "redis-cli", "get", "raft:counter")
+    return number(host, *REDIS_CLI, "get", "raft:counter")
 
 
 def is_primary(host):
-    return host.enter("redis-cli", "role").stdout.startswith("master")
+    return host.enter(*REDIS_CLI, "role").stdout.startswith("master")
 
 
 def has_rewritten_its_file(host):
     """Whether Redis has written its append-only file anew, as it must after it has received a full copy."""
-    said = host.enter("redis-cli", "info", "persistence").stdout
+    said = host.enter(*REDIS_CLI, "info", "persistence").stdout
     return "aof_rewrite_in_progress:0" in said and "aof_rewrite_scheduled:0" in said
 
 
@@ -101,7 +110,7 @@ def replicate(site, hosts=None):
     written = site.writer.written()
 
     def is_current(host):
-        return number(host, "redis-cli", "sismember", "numbers", str(max(written))) and has_rewritten_its_file(host)
+        return number(host, *REDIS_CLI, "sismember", "numbers", str(max(written))) and has_rewritten_its_file(host)
     wait(lambda: all(map(is_current, hosts)) and sum(map(is_primary, hosts)) == 1, "replicas follow one primary", 60)
     return written
 
@@ -132,15 +141,26 @@ def set_up_redis(site):
     first = site.hosts[0]
     first.type("redis-cli -e set earlier data && redis-cli -e config set appendonly yes")
     wait(lambda: has_rewritten_its_file(first), "the rewrite ends")
+    site.type(first, STALE, "keygen")
+    RedisSite.password = first.read(PASSWORD_FILE).strip()
     for host in site.hosts:
         host.write("/usr/local/bin/redis-primary", site.manual.block(STALE, "", "#!/bin/sh"), 0o755)
         append(host, "/etc/redis/redis.conf", site.manual.block(STALE, "", "appendonly"))
-        host.type("systemctl restart redis-server")
-    site.create_cluster(STALE)
+        site.type(host, STALE, "requirepass")
+    site.set_up("\n".join(site.manual.commands(STALE, "raftctl init")))
     site.writer = Writer()
     replicate(site)
     for host in site.hosts:
-        site.prints(host, "redis-cli get earlier", "data")
+        site.prints(host, f"{AUTH} redis-cli get earlier", "data")
+
+
+def redis_needs_a_password_that_no_other_user_can_read(site):
+    check("".join(send_to_redis("GET earlier", timeout=30)).startswith("-NOAUTH"), "a stranger gets an answer")
+    places = "/etc/raft /etc/redis /etc/systemd /usr/local/bin /proc/[0-9]*/cmdline"
+    for host in site.hosts:
+        site.prints(host, "redis-cli -s /run/redis/redis.sock get earlier", "NOAUTH")
+        found = host.enter("runuser", "-u", "nobody", "--", "sh", "-c", f"grep -rlsF -f - {places}", given=site.password)
+        check(not found.stdout, f"every user can read the password in {found.stdout}")
 
 
 def redis_moves_on_request(site):
@@ -154,8 +174,8 @@ def redis_moves_on_request(site):
 def a_spare_that_listens_on_no_port_takes_over(site):
     """Redis is left like that if `config set bind` fails, because a child that it has just forked holds the port."""
     written, spare, begin = replicate(site), site.others(site.leader())[0], time.monotonic()
-    spare.type("redis-cli -e config set bind ''")
-    check(spare.enter("redis-cli", "ping").returncode != 0, "the spare's port is closed")
+    spare.type(f"{AUTH} redis-cli -e config set bind ''")
+    check(spare.enter(*REDIS_CLI, "ping").returncode != 0, "the spare's port is closed")
     site.type_line(site.leader(), f"raftctl transfer --to {spare.name}")
     figures = keeps(site, written, begin)
     check(is_primary(spare), "the spare is the primary")
@@ -175,11 +195,11 @@ def redis_moves_with_min_replicas_to_write(site):
     """A new primary refuses the counter until a replica has connected, which must not end the script."""
     replicate(site)
     for host in site.hosts:
-        host.type("redis-cli -e config set min-replicas-to-write 1")
+        host.type(f"{AUTH} redis-cli -e config set min-replicas-to-write 1")
     figures = redis_moves_on_request(site)
     fall_behind(site, 2)
     for host in site.hosts:
-        host.type("redis-cli -e config set min-replicas-to-write 0")
+        host.type(f"{AUTH} redis-cli -e config set min-replicas-to-write 0")
     return figures
 
 
@@ -207,7 +227,7 @@ def a_full_redis_serves_and_keeps_counting(site):
     """A full Redis still deletes keys, so a copy can become stale, and only a growing counter shows that."""
     replicate(site)
     for host in site.hosts:
-        host.type("redis-cli -e config set maxmemory 1")
+        host.type(f"{AUTH} redis-cli -e config set maxmemory 1")
     wait(lambda: "".join(ask_redis("SET more data")).startswith("-OOM"), "Redis refuses new data")
     fall_behind(site, 3)
     wait(lambda: ask_redis("GET earlier") == ["$4", "data"], "Redis answers a read")
@@ -215,7 +235,7 @@ def a_full_redis_serves_and_keeps_counting(site):
     goal = counter(site.leader())
     wait(lambda: all(counter(host) > goal for host in site.hosts), "the counter reaches the replicas")
     for host in site.hosts:
-        host.type("redis-cli -e config set maxmemory 0")
+        host.type(f"{AUTH} redis-cli -e config set maxmemory 0")
 
 
 def a_deleted_counter_does_not_start_over(site):
@@ -223,7 +243,7 @@ def a_deleted_counter_does_not_start_over(site):
     replicate(site)
     leader = site.leader()
     before = counter(leader)
-    leader.type("redis-cli -e del raft:counter")
+    leader.type(f"{AUTH} redis-cli -e del raft:counter")
     after = wait(lambda: counter(leader), "the counter is back")
     check(after > before, f"the counter went from {before} to {after}")
 
@@ -293,7 +313,8 @@ def a_person_overrides_the_refusal(site):
     return keeps(site, written, begin)
 
 
-STEPS = [set_up_redis, a_full_redis_serves_and_keeps_counting, a_deleted_counter_does_not_start_over,
+STEPS = [set_up_redis, redis_needs_a_password_that_no_other_user_can_read,
+         a_full_redis_serves_and_keeps_counting, a_deleted_counter_does_not_start_over,
          redis_moves_on_request, redis_moves_with_min_replicas_to_write, a_spare_that_listens_on_no_port_takes_over,
          redis_fails_over, redis_leaves_a_machine_that_is_cut_off, a_hung_redis_is_replaced,
          redis_survives_a_power_cut_of_all, a_stale_copy_does_not_start, a_person_overrides_the_refusal]

@@ -59,6 +59,7 @@ class RedisPrimary(unittest.TestCase):
         done, calls = run(block("published="), {
             "redis-cli": {"get": "echo 97", "raft:counter 100": FAIL} | (redis or {}),
             "raftctl": {"get": "echo 97"} | (store or {}),
+            "cat": {"redis.password": "echo secret"},
         })
         self.assertNotEqual(done.returncode, 0)
         return calls
@@ -74,6 +75,11 @@ class RedisPrimary(unittest.TestCase):
         for reply in ("true", "echo LOADING", FAIL):
             with self.subTest(reply):
                 self.assertNotIn(PROMOTION, self.calls({"get": reply, "bind": FAIL}))
+
+    def test_the_password_is_in_the_environment_and_in_no_argument(self):
+        calls = self.calls({"get": '[ "$REDISCLI_AUTH" = secret ] && echo 97'})
+        self.assertIn(PROMOTION, calls)
+        self.assertNotIn("secret", "".join(calls))
 
     def test_no_copy_is_promoted_while_the_store_cannot_be_read(self):
         self.assertNotIn(PROMOTION, self.calls(store={"get": "exit 75"}))
