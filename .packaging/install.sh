@@ -189,9 +189,25 @@ warn_of_sudo_path() {
     say "of \"sudo raftctl\", or run visudo and add that directory to secure_path."
 }
 
+is_package_installed() { [[ $(dpkg-query --show --showformat '${Status}' raft 2>/dev/null) == *' installed' ]]; }
+
+# Fails if the peers run from another prefix, because they would not get the new programs.
+refuse_to_miss_the_peers() {
+    local others advice
+    mapfile -t others < <(other_prefixes)
+    ((${#others[@]} > 0)) || return 0
+    advice="to upgrade it, run: $(printf '%q install --prefix %q' "$me" "${others[0]}")"
+    if [[ -n $from ]]; then advice+=" --from $(printf '%q' "$from")"; fi
+    if [[ ${others[0]} == /usr ]] && is_package_installed; then advice="upgrade the package raft with dpkg instead"; fi
+    refuse 1 "systemd uses the installation in ${others[0]}, so one in $prefix would not reach the peers; $advice"
+}
+
 install_all() {
     take_nothing
-    prefix=${prefix:-/usr/local}
+    if [[ -z $prefix ]]; then
+        prefix=/usr/local
+        if has_systemd; then refuse_to_miss_the_peers; fi
+    fi
     find_programs
     # Otherwise, programs that cannot run here would replace those that work.
     try_programs "$from"
@@ -222,7 +238,7 @@ require_installation() {
     if [[ $unit == */lib/systemd/system/raftd@.service ]]; then
         advice="to remove the installation that systemd uses, run: $(printf '%q' "$me") uninstall"
         advice+=" --prefix $(printf '%q' "${unit%/lib/systemd/system/*}")"
-    elif [[ $(dpkg-query --show --showformat '${Status}' raft 2>/dev/null) == *' installed' ]]; then
+    elif is_package_installed; then
         advice="to remove the package, run: dpkg -r raft"
     fi
     refuse 66 "nothing is installed in $prefix; $advice"

@@ -105,12 +105,28 @@ restart_servers() {
     done
 }
 
+# The prefixes of other installations whose raftd a peer would still start, one a line. The drop-in of raftctl names
+# the program too, so a unit in a new prefix does not replace it.
+other_prefixes() {
+    local program
+    { grep -hso '^ExecStart=/[^ ]*/bin/raftd' /etc/systemd/system/raftd@{.service,*.service.d/50-raftctl.conf} || true; } |
+        cut -d= -f2- | sort -u | while read -r program; do
+        if [[ ! -e $program || ${program%/*} -ef $prefix/bin ]]; then continue; fi
+        # A link into this prefix follows an upgrade, whereas an installation replaces a link out of it.
+        if [[ -L $program && $program -ef $prefix/bin/raftd ]]; then continue; fi
+        printf '%s\n' "${program%/bin/raftd}"
+    done
+}
+
 # Warns of what an earlier installation has left: what is used in place of this one, and votes that no unit finds.
 warn_of_earlier() {
     local path name unit=/etc/systemd/system/raftd@.service
     if [[ -e $unit && $(realpath -- "$unit") == "$unit" ]]; then
         printf 'Warning: systemd uses %s, not the unit of this version.\n' "$unit"
     fi
+    for path in $(other_prefixes); do
+        printf 'Warning: systemd starts %s, not the raftd of this version.\n' "$path/bin/raftd"
+    done
     for path in /usr/local/bin/{raftd,raftctl,raftsim}; do
         [[ $prefix != /usr/local && -e $path && ! $path -ef $prefix/bin/${path##*/} ]] || continue
         printf 'Warning: the shell finds %s before %s.\n' "$path" "$prefix/bin/${path##*/}"

@@ -68,6 +68,25 @@ def uninstall_refuses_to_leave_the_peer_running():
     call("sh", "-c", "rm /usr/local/bin/raft*")
 
 
+def an_upgrade_does_not_miss_the_prefix_of_the_peers():
+    """First the unit's link leads to the prefix, and then only a drop-in of raftctl."""
+    install("install", "--from", BUILT, "--prefix", "/opt/raft")
+    call("sh", "-c", "ln -s /opt/raft/bin/raft* /usr/local/bin")
+    said = install("install", "--from", BUILT, status=1)
+    check("Installed in /opt/raft" in call("bash", "-c", "bash " + said.partition("run: ")[2]), said)
+    call("sh", "-c", "rm /usr/local/bin/raft*")
+    call("find", "/etc/systemd/system", "-lname", "/opt/raft/*", "-delete")
+    drop_in = "/etc/systemd/system/raftd@test.service.d/50-raftctl.conf"
+    write(drop_in, "[Service]\nExecStart=\nExecStart=/opt/raft/bin/raftd\n")
+    said = install("install", "--from", BUILT, status=1)
+    check("--prefix /opt/raft" in said and not os.path.exists("/usr/local/bin/raftd"), said)
+    said = install("install", "--from", BUILT, "--prefix", "/usr/local")
+    check("Warning: systemd starts /opt/raft/bin/raftd" in said, said)
+    shutil.rmtree(os.path.dirname(drop_in))
+    install("uninstall")
+    install("uninstall", "--prefix", "/opt/raft")
+
+
 def install_fails_where_no_program_can_run():
     call("mount", "--mkdir", "-t", "tmpfs", "-o", "noexec", "tmpfs", "/opt/noexec")
     said = install("install", "--from", BUILT, "--prefix", "/opt/noexec", status=69)
@@ -205,7 +224,8 @@ def leaves_other_units_alone():
     wait(lambda: show("ActiveState") == "inactive", "the package's own unit is stopped")
 
 
-TESTS = [is_installed_anywhere, uninstall_refuses_to_leave_the_peer_running, install_fails_where_no_program_can_run,
+TESTS = [is_installed_anywhere, uninstall_refuses_to_leave_the_peer_running,
+         an_upgrade_does_not_miss_the_prefix_of_the_peers, install_fails_where_no_program_can_run,
          a_second_installation_restarts_raftctl_serve,
          is_installed_where_the_group_exists_without_its_user, is_built_by_the_owner_of_the_sources,
          is_upgraded_from_a_unit_of_ones_own, tells_of_votes_that_were_left_elsewhere,
