@@ -225,6 +225,7 @@ def it_shrinks_and_is_undone(site):
     for host in others:
         check("Removed: db3" in join(host, site.invitation()), "join says what it removes")
     first.type("raftctl members --wait")
+    first.type("systemctl enable raftctl-serve@web")
     for host in (*others, first):
         host.type("raftctl leave web --undo")
         check(not host.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")

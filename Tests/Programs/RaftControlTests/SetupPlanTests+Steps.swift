@@ -45,6 +45,16 @@ extension SetupPlanTests {
                 """)
     }
 
+    @Test("leave --undo disables raftctl serve before it removes the cluster file")
+    func undoDisablesServer() throws {
+        let server = "raftctl-serve@web.service"
+        var facts = try member(among: 1)
+        facts.serverUnits = [server]
+        let plan = SetupPlan.leavingAndRestoringUnits([app], isLastMember: true, on: facts)
+        #expect(isOrdered([.stop(server), .disable(server), .remove(paths.clusterFile)], in: plan))
+        #expect(!SetupPlan.leaving(isOnlyMember: true, on: facts).steps.contains(.stop(server)))
+    }
+
     @Test("an unfinished join is not undone like an unfinished init")
     func unfinishedJoin() throws {
         var facts = try member(among: 1)

@@ -187,6 +187,7 @@ extension SetupExecutor {
             case (false, true): lines.append("\(unit) stays stopped.")
             }
         }
+        lines += facts.serverUnits.map { "\($0) is stopped and disabled." }
         if isLastMember {
             lines += serviceArguments.addresses.map { "The floating address \($0.host) is gone." }
         }

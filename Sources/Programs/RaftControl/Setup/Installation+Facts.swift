@@ -79,6 +79,11 @@ extension Installation {
             facts.files[path] = try readFile(at: path)
         }
         facts.dataPaths = dataPaths
+        // The socket comes first, because it would start the service again.
+        facts.serverUnits = try ["socket", "service"].map { "raftctl-serve@\(paths.name).\($0)" }
+            .filter {
+                try !bootLinks(of: $0).isEmpty || unitProperty("ActiveState", of: $0) == "active"
+            }
         facts.isKeyShared = FileUtilities.paths(
             matching: "\(paths.clusterFile.parentDirectory)/*.json"
         )

@@ -117,6 +117,9 @@ struct MachineFacts {
     /// If so, the file must not be removed.
     var isKeyShared = false
 
+    /// The units of `raftctl serve` for this cluster alone that run, or would start at boot.
+    var serverUnits: [String] = []
+
     var paths: SetupPaths { installedState.paths }
 
     /// The path of a copy of the cluster file that the running peer was started with.

@@ -43,6 +43,8 @@ extension SetupPlan {
             steps += units.filter { facts.unitFileKinds[$0] != .generated }.map { .enable("\($0)") }
             steps += (names + facts.runningUnits.filter { !names.contains($0) }).map { .start($0) }
         }
+        // Without the cluster file, the server would fail at its next start.
+        steps += facts.serverUnits.flatMap { [.stop($0), .disable($0)] }
         steps.append(.remove(facts.paths.clusterFile))
         if !facts.isKeyShared { steps.append(.remove(facts.paths.defaultKeyFile)) }
         return SetupPlan(steps: steps + [.setDataAside, .remove(facts.paths.note)])
