@@ -34,7 +34,9 @@ bool csystem_reserve(int descriptor, long size) {
 
 int csystem_copy_access(const char *path, int descriptor) {
     struct stat old;
-    if (stat(path, &old) == -1 || fchown(descriptor, old.st_uid, old.st_gid) == -1) return -1;
+    if (stat(path, &old) == -1 || fchown(descriptor, (uid_t)-1, old.st_gid) == -1) return -1;
+    // Only root may give a file away. Any other user keeps it, and knows its content anyway.
+    if (fchown(descriptor, old.st_uid, (gid_t)-1) == -1 && geteuid() == 0) return -1;
     // The new file may have inherited an access control list that the old one does not have.
     (void)fremovexattr(descriptor, "system.posix_acl_access");
     char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];

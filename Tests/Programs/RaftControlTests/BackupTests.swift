@@ -60,6 +60,33 @@ struct BackupTests {
         }
     }
 
+    @Test("an empty store replaces no file that has content, not even through a link")
+    func emptyStore() throws {
+        try withPeersAndFolder { peers, folder throws in
+            let file = "\(folder)/file"
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(folder)/link", withDestinationPath: "file")
+            #expect(peers.run("export --output \(file)").status == .done)
+            #expect(peers.run("delete a").status == .done)
+            for name in ["file", "link"] {
+                #expect(peers.run("export --output \(folder)/\(name)").status == .no)
+            }
+            #expect(try text(file) == line)
+            for path in ["\(folder)/new", "\(folder)/new", "/dev/null"] {
+                #expect(peers.run("export --output \(path)").status == .done)
+            }
+        }
+    }
+
+    @Test("only its owner can read a new export")
+    func newFile() throws {
+        try withPeersAndFolder { peers, folder throws in
+            let file = "\(folder)/file"
+            #expect(peers.run("export --output \(file)").status == .done)
+            #expect(try FileUtilities.bytesAndPermissions(of: file, atMost: 1).permissions == 0o600)
+        }
+    }
+
     @Test("raftctl import reports how many keys it wrote, even if the file is empty")
     func reportsKeyCount() throws {
         try withPeersAndFolder { peers, folder throws in

@@ -21,6 +21,9 @@ extension Command {
                 For a backup, use --output. If the export fails, the old file stays as it was. With
                 --output, each line also records the total number of keys in exportedKeys, so that
                 raftctl import can refuse a truncated file.
+
+                An empty store never replaces a file that has content. Only its owner can read a new
+                file, and a replaced file keeps its owner and its permissions.
                 """,
             flags: [.output],
             examples: ["raftctl export --output store.jsonl", "raftctl export | grep jobs/"])
@@ -41,9 +44,15 @@ extension CommandContext {
     /// Replaces the file at `path` atomically, or writes to standard output if the path is a
     /// hyphen.
     fileprivate func writeExport(_ bytes: [UInt8], to path: String) throws {
+        if ["-", "/dev/stdout"].contains(path) { console.restrictOutputFile(.owner) }
         guard path != "-" else { return try console.write(bytes) }
+        if bytes.isEmpty, FileUtilities.hasContentsToReplace(path) {
+            throw CommandError(
+                "the store is empty, so \(path.printable) stays as it is; if the store should be "
+                    + "empty, remove that file or name another one")
+        }
         do throws(SystemError) {
-            try FileUtilities.replace(path, with: bytes)
+            try FileUtilities.replace(path, with: bytes, newPermissions: 0o600)
         } catch {
             throw CommandError(
                 "cannot write \(path.printable): \(error.number)", status: .systemCallFailed)

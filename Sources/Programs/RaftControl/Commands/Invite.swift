@@ -16,7 +16,8 @@ extension Command {
                 Prints an invitation, which raftctl join reads to set up another machine. It
                 contains this machine's /etc/raft/NAME.json, the key file, and the options and the
                 command of the service. Anybody who reads the invitation has the cluster's key, so
-                it is never printed to a terminal.
+                it is never printed to a terminal. If it goes to a file that every user can read,
+                invite makes that file private.
 
                 After you have run raftctl update on one machine, invite all the others again.
                 """,
@@ -30,6 +31,7 @@ extension Command {
                     + "raftctl invite \(name) | ssh MACHINE raftctl join")
         }
         let invitation = try Installation(name, for: "invite").makeInvitation()
+        context.console.restrictOutputFile(.owner)
         try context.console.write(invitation.text)
         return .done
     }

@@ -16,6 +16,8 @@ extension Command {
             excluding: [.configuration, .cluster, .keyFile, .timeout, .json],
             examples: ["(umask 077; raftctl keygen > cluster.key)"])
     ) { context in
+        // A peer usually reads its key file as a member of the file's group.
+        context.console.restrictOutputFile(.ownerAndGroup)
         try context.console.write(KeyFile.randomKeyLine())
         return .done
     }

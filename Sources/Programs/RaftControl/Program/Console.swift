@@ -32,6 +32,9 @@ struct Console {
     /// The signals of this process, or `nil` in a test, which shares its process with other tests.
     var signals: TerminationSignals?
 
+    /// The stream behind `print`, or `nil` if the output is captured.
+    private var outputStream: StandardStream?
+
     /// A function that writes bytes to standard output, or to a replacement for it.
     typealias OutputWriter = @Sendable ([UInt8]) throws(SystemError) -> Void
 
@@ -42,6 +45,7 @@ struct Console {
             environment: Environment.inherited)
         if StandardStream.isInputTerminal { console.readAnswer = { readLine() } }
         console.signals = TerminationSignals()
+        console.outputStream = .output
         return console
     }
 
@@ -81,6 +85,16 @@ struct Console {
     }
 
     func write(_ text: String) throws { try write(Array(text.utf8)) }
+
+    /// Prepares standard output for a secret, in case a shell has created a file for it that every
+    /// user can read.
+    func restrictOutputFile(_ audience: StandardStream.Audience) {
+        do {
+            try outputStream?.restrictFile(to: audience)
+        } catch {
+            printNotice("warning: the output file stays open to every user: \(error.number)")
+        }
+    }
 
     /// Prints a message on standard error, where a script cannot confuse it with the command's
     /// result.

@@ -10,11 +10,14 @@ extension FileUtilities {
     /// Replaces the contents of a file atomically, so that even after a crash the file has either
     /// its old or its new contents.
     ///
-    /// The file keeps its permissions. If the path is a symbolic link, the link is kept and its
+    /// The file keeps its owner, permissions and access control list. A new file gets
+    /// `newPermissions`, less the umask. If the path is a symbolic link, the link is kept and its
     /// target is replaced. A pipe or a device cannot be replaced, so it is simply written to.
     ///
     /// - Throws: ``SystemError``, if the file or its directory cannot be written.
-    package static func replace(_ path: String, with bytes: [UInt8]) throws(SystemError) {
+    package static func replace(
+        _ path: String, with bytes: [UInt8], newPermissions: UInt32 = 0o666
+    ) throws(SystemError) {
         var status = stat()
         let fileExists = unsafe stat(path.systemString, &status) == 0
         guard !fileExists || status.st_mode & S_IFMT == S_IFREG,
@@ -25,14 +28,22 @@ extension FileUtilities {
         }
         let temporaryPath = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
         let file = try openForWriting(
-            temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : 0o666)
+            temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : newPermissions)
         if fileExists {
-            // Failures are ignored, because only root may change the owner of a file, and some file
-            // systems have no permissions.
-            _ = fchown(file.rawValue, status.st_uid, status.st_gid)
-            _ = fchmod(file.rawValue, status.st_mode & 0o777)
+            // After a failure, the file stays private. Some file systems have no permissions, and a
+            // user cannot give a file to a group without being a member of it.
+            _ = unsafe csystem_copy_access(target.systemString, file.rawValue)
         }
         try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
+    }
+
+    /// Returns whether `replace` would discard any contents at this path.
+    package static func hasContentsToReplace(_ path: String) -> Bool {
+        var status = stat()
+        guard let target = try? symlinkTarget(of: path),
+            unsafe stat(target.systemString, &status) == 0
+        else { return false }
+        return status.st_mode & S_IFMT == S_IFREG && status.st_size > 0
     }
 
     /// Writes a system file atomically, with exactly these permissions regardless of the umask.

@@ -60,6 +60,25 @@ package enum StandardStream: Hashable, Sendable {
         return count == 1 ? byte == UInt8(ascii: "\n") : nil
     }
 
+    /// The users who may keep their rights to a file, as a mask for its permissions.
+    package enum Audience: UInt32, Sendable {
+        case owner = 0o700
+        case ownerAndGroup = 0o770
+    }
+
+    /// Limits the stream's file to an audience, if it is a regular file that is open to all users.
+    ///
+    /// Somebody has chosen the permissions of any other file, so they stay.
+    ///
+    /// - Throws: ``SystemError``, if this user may not change the file's permissions.
+    package func restrictFile(to audience: Audience) throws(SystemError) {
+        var status = stat()
+        guard unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+            status.st_mode & S_IRWXO != 0
+        else { return }
+        try systemCall("chmod") { fchmod(descriptor, status.st_mode & audience.rawValue) }
+    }
+
     /// Whether anybody can still read the output, which is false once a pipe has lost its reader.
     package var hasReader: Bool {
         let state = try? Poll.wait(for: [], hangUpOf: descriptor, until: .zero).last
