@@ -49,6 +49,10 @@ extension Flag {
         "--before-setup", .none,
         "for raftctl init and join: check drafts of the files, before there are drop-ins",
         isHidden: true)
+    static let reload = Flag(
+        "--reload", .required("PID"),
+        "for raftd@.service: reload the running peer, and fail if it refuses its files",
+        isHidden: true)
     static let json = Flag(
         "--json", .none, "for raftctl: print the problems and warnings of --check as JSON",
         isHidden: true)
@@ -97,7 +101,7 @@ let syntax = ProgramSyntax(
     flags: [
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
         .logFormat, .logCopy,
-    ] + ServiceOptions.flags + [.check, .beforeSetup, .json],
+    ] + ServiceOptions.flags + [.check, .beforeSetup, .reload, .json],
     trailingArguments: .init(
         "COMMAND ARG...",
         "the service's command, which runs only while this peer leads and holds the lease. Its "

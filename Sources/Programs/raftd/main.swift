@@ -59,6 +59,8 @@ if let status = GuardProcess.run(arguments) { ThisProcess.exit(status.rawValue) 
 do {
     switch try syntax.parse(arguments) {
     case .print(let text): try printAndExit(.done, text: text)
+    case .run(let arguments) where arguments.has(.reload):
+        try ReloadRequest(arguments).sendAndExit()
     case .run(let arguments): try loadAndRun(arguments)
     }
 } catch let error as UsageError {

@@ -165,6 +165,8 @@ package struct Daemon: ~Copyable {
                     configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
+        host.reloadOutcomeFile = .ofThisUnit
+        host.reloadOutcomeFile?.write(.init(readAt: .zero, isAccepted: true))
         host.historyWriter = HistoryWriter(in: options.directory)
         defer { host.historyWriter?.finish(with: loop.server.peer.historyToSave(at: .now)) }
         return try host.runUntilServerStops(&loop, using: &generator)

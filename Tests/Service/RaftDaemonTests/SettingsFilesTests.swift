@@ -83,6 +83,30 @@ struct SettingsFilesTests {
         #expect(try nextUpdate(&reader, files, after: 3) == files.read())
     }
 
+    @Test("the outcome of a requested reload is reported once, when the server has decided")
+    func outcome() throws {
+        let directory = try DaemonDirectory()
+        let files = SettingsFiles(
+            id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
+            options: DaemonOptions(directory: "data", keyFile: "/no/such/key"))
+        var reader = SettingsReader(watching: files.read())
+        _ = try nextUpdate(&reader, files, after: 1)
+        #expect(reader.takeOutcome(isAccepted: false) == nil)
+        reader.requestReload()
+        #expect(reader.takeOutcome(isAccepted: true) == nil)
+        _ = try nextUpdate(&reader, files, after: 2)
+        #expect(reader.takeOutcome(isAccepted: nil) == nil)
+        #expect(reader.outcomeDeadline != nil)
+        let refusal = ReloadOutcomeFile.Outcome(readAt: .zero + .seconds(2), isAccepted: false)
+        #expect(reader.takeOutcome(isAccepted: false) == refusal)
+        #expect(reader.outcomeDeadline == nil)
+
+        let file = ReloadOutcomeFile(in: directory.path)
+        #expect(file.read() == nil)
+        file.write(refusal)
+        #expect(file.read() == refusal)
+    }
+
     @Test("a cluster file whose read hangs does not block the event loop during a reload")
     func hangingFile() async {
         await #expect(processExitsWith: .success) { try SettingsFilesTests().readHangingFile() }

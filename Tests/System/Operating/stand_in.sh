@@ -57,8 +57,7 @@ systemctl() {
     "restart keepalived") turn_on "units/$unit.active" ;;
     "restart "*) turn_on "units/$unit.active" "units/$unit.restarted" ;;
     "stop "*) turn_off "units/$unit.active" ;;
-    # A reload succeeds even if the peer refuses the file.
-    "reload raftd@"*) if is_valid "${unit#*@}"; then start_peer "${unit#*@}"; fi ;;
+    "reload raftd@"*) if is_valid "${unit#*@}"; then start_peer "${unit#*@}"; else refuse "the file is refused"; fi ;;
     "reset-failed "*) ;;
     daemon-reload) turn_on units/reloaded ;;
     *) refuse "the stand-in does not know this command" ;;

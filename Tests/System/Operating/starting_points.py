@@ -25,7 +25,7 @@ def db3_is_down(call):
 
 # The faults that do more than fail one call.
 FAULTS = {
-    "Change the configuration": [Fault("a typo", "ssh db2 raftctl join", {"db1/etc/raft/web.json": "typo\n"})],
+    "Change the configuration": [Fault("a typo", "systemctl reload raftd@web", {"db1/etc/raft/web.json": "typo\n"})],
     "Go back to the plain service": [db3_is_down("ssh db3 raftctl leave web --undo")],
     "Go back to a plain dnsmasq": [Fault("a client gets a lease after a refusal", "raftctl leave dhcp --undo",
                                          {"db1/one-of-several.dhcp": "",

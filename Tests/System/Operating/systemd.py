@@ -131,6 +131,27 @@ def reloads():
     check(show("MainPID") == process, "neither SIGHUP nor SIGUSR1 nor SIGUSR2 ends it")
 
 
+def a_refused_reload_fails():
+    process = show("MainPID")
+    other_members = json.dumps({"cluster": "test", "peers": [{"id": 2, "address": "127.0.0.1:7002"}]})
+    for text in ("{", other_members):
+        write(CONFIG, text)
+        call("systemctl", "reload", "raftd@test", status=1)
+        configure(electionTimeoutMilliseconds=[1000, 2000])
+        call("systemctl", "reload", "raftd@test")
+    # A peer that has been running since before an upgrade reports no outcome.
+    for text, status in (("{", 1), (open(CONFIG, encoding="utf-8").read(), 0)):
+        wait(lambda: os.path.exists("/run/raft/test/.reload"), "the peer reports its outcome")
+        os.remove("/run/raft/test/.reload")
+        write(CONFIG, text)
+        os.kill(int(process), signal.SIGSTOP)
+        call("systemctl", "reload", "raftd@test", status=status)
+        os.kill(int(process), signal.SIGCONT)
+    configure()
+    call("systemctl", "reload", "raftd@test")
+    check(show("MainPID") == process, "the peer runs on")
+
+
 def stops():
     call("systemctl", "stop", "raftd@test")
     check((show("Result"), show("ExecMainStatus")) == ("success", "0"), "a clean stop")
@@ -225,6 +246,10 @@ def signs():
     state, = json.loads(call("raftctl", "--config", CONFIG, "state", "--json"))
     check(re.fullmatch("[0-9a-f]{8}", state["key"]), f"it signs: {state}")
     write(key, call("raftctl", "keygen") + open(key, encoding="ascii").read())
+    os.chmod(key, 0o644)
+    call("systemctl", "reload", "raftd@test", status=1)
+    call("sh", "-c", f"raftctl keygen >>{key}")
+    check(os.stat(key).st_mode & 0o777 == 0o640, "keygen closes its file to other users, but not to the group")
     call("systemctl", "reload", "raftd@test")
 
     def signs_with_another():
@@ -335,7 +360,7 @@ def is_removed():
     check(os.path.isdir("/var/lib/raft/test"), "the data directory stays")
 
 
-TESTS = [is_installed, starts, comes_back_however_often_it_is_killed, reloads,
+TESTS = [is_installed, starts, comes_back_however_often_it_is_killed, reloads, a_refused_reload_fails,
          stops, logs_to_the_journal, guards_a_command, lets_the_guard_finish, signs,
          waits_for_its_address, waits_for_its_port, stops_in_time_whatever_hangs,
          gives_up_what_a_restart_cannot_fix, serves, is_removed]

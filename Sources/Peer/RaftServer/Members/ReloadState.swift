@@ -70,6 +70,11 @@ struct ReloadState: Hashable, Sendable {
 }
 
 extension RaftServer {
+    /// Whether the last reload has refused neither file, or `nil` while that is still undecided.
+    package var isReloadAccepted: Bool? {
+        reloadState.awaitingProbes == nil ? reloadState.refusal == nil : nil
+    }
+
     /// Applies, postpones or refuses a reloaded configuration.
     mutating func reload(_ change: ConfigurationChange, _ step: inout ServerStep) {
         step.output.actions.logLevel = change.logLevel

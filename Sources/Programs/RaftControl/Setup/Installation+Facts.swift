@@ -187,11 +187,7 @@ extension ServiceDefinition {
     ///
     /// Returns `nil` if the process has exited or its command line cannot be parsed.
     init?(_ process: ProcessID) {
-        guard let bytes = try? FileUtilities.read("/proc/\(process)/cmdline", atMost: .max) else {
-            return nil
-        }
-        let words = bytes.split(separator: 0, omittingEmptySubsequences: false).dropLast()
-        let line = ExecStartLine(arguments: words.map { String(systemBytes: $0) })
+        let line = process.commandLine.flatMap { ExecStartLine(arguments: $0) }
         guard let service = try? line.map({ try ServiceDefinition($0) }) else { return nil }
         self = service.resolvingUnitAliases
     }

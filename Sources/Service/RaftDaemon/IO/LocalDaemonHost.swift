@@ -70,6 +70,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     var storeDriver: StoreSocketDriver
     var listingJobs = BackgroundJobs<KeyListingJob, ServiceInput> { $0.run() }
     var settingsReader = SettingsReader()
+    var reloadOutcomeFile: ReloadOutcomeFile?
     var networkWatch = NetworkInterfaceWatch()
     var cloneWatch: CloneWatch?
     var serviceWatch = ServiceStartabilityWatch()
@@ -89,6 +90,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         waitDeadline = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
             .orEarlier(settingsReader.deadline).orEarlier(watchdog.deadline).orEarlier(
                 cloneWatch?.search.deadline)
+        waitDeadline = waitDeadline.orEarlier(settingsReader.outcomeDeadline)
         peerIO.clearWatchedDescriptors()
         peerIO.watch(signals.descriptor)
         peerIO.watch(guardDriver.descriptor)
@@ -114,6 +116,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
     {
         serviceWatch.disprovedDoubts = server.disprovedStartDoubts
+        if let outcome = settingsReader.takeOutcome(isAccepted: server.peer.isReloadAccepted) {
+            reloadOutcomeFile?.write(outcome)
+        }
         return try collectLocalInputs()
     }
 

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftHost
+internal import RaftPOSIX
 
 /// Reloads the cluster file and the key file after SIGHUP, and periodically with `--watch-config`.
 ///
@@ -20,8 +21,15 @@ struct SettingsReader {
     private var isCurrentReadRequested: Bool?
     private var hasPendingRequest = false
     private var nextRead = Instant.zero
+    private var readStart = Instant.zero
+
+    /// The start of the last read that SIGHUP requested, from its end until its outcome is reported.
+    private var unreportedRead: Instant?
 
     private static let pollInterval = Duration.milliseconds(500)
+
+    /// The time at which `takeOutcome` should be called, or `nil` if no outcome is expected.
+    var outcomeDeadline: Instant? { unreportedRead.map { _ in .now + .milliseconds(10) } }
 
     /// Creates a reader that polls the files, using `contents` as the baseline for detecting
     /// changes.
@@ -55,7 +63,16 @@ struct SettingsReader {
         guard let deadline, now >= deadline else { return nil }
         isCurrentReadRequested = hasPendingRequest
         hasPendingRequest = false
+        readStart = now
         return jobs.start(files).map { finishRead($0, at: now) }
+    }
+
+    /// Returns the outcome of a requested reload once, as soon as the server has decided.
+    ///
+    /// The server must have received everything that `advance` has returned.
+    mutating func takeOutcome(isAccepted: Bool?) -> ReloadOutcomeFile.Outcome? {
+        guard let isAccepted, let start = unreportedRead.take() else { return nil }
+        return ReloadOutcomeFile.Outcome(readAt: start, isAccepted: isAccepted)
     }
 
     /// Records the end of a read, and returns the contents of the files that have changed.
@@ -65,6 +82,7 @@ struct SettingsReader {
         -> SettingsFiles.Contents
     {
         let baseline = isCurrentReadRequested == true ? nil : lastContents
+        if isCurrentReadRequested == true { unreportedRead = readStart }
         isCurrentReadRequested = nil
         nextRead = now + Self.pollInterval
         if lastContents != nil { lastContents = read }

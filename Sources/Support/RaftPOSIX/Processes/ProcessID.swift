@@ -128,3 +128,12 @@ package enum Signal: CInt, Hashable, Sendable, CaseIterable {
     /// The signal `SIGSTOP`, which suspends a process until ``resume`` and cannot be caught.
     case stop = 19
 }
+
+extension ProcessID {
+    /// The program and the arguments of the process, or `nil` if the process has exited.
+    package var commandLine: [String]? {
+        let bytes = try? FileUtilities.read("/proc/\(self)/cmdline", atMost: .max)
+        return bytes?.split(separator: 0, omittingEmptySubsequences: false).dropLast()
+            .map { String(systemBytes: $0) }
+    }
+}
