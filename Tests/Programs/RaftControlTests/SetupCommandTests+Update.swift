@@ -190,6 +190,33 @@ extension SetupCommandTests {
         }
     }
 
+    @Test("update refuses to run on a machine that has missed a change, but corrects its own")
+    func missedChange() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            try machine.install("db1 db2 db3 -- app")
+            try machine.startPeerProcess("--on-exit resign -- app")
+            let peers = try machine.startPeers(3, SetupCommandTests.serving)
+            defer { peers.stop() }
+            for options in ["--prefer db2", "--prefer db3", "--witness db2"] {
+                let printed = try machine.run("update demo --timeout 20s \(options)")
+                #expect(printed.contains("Next, run:"))
+                _ = try machine.run("invite demo")
+            }
+            peers.change {
+                $0.editReport = { $0.serviceDigest = $0.id == NodeID(1) ? nil : "newer" }
+            }
+            verify(
+                try machine.effects(of: "update demo --timeout 20s --grace 5s"),
+                is: """
+                    exit 1: this machine has missed a change of the service, which an update here \
+                    would undo. Run update on db2 or db3 instead. If this machine has the newer \
+                    files after all, invite the others from here. Otherwise, to bring it up to \
+                    date, run there: raftctl invite demo | ssh db1 raftctl join
+                    """)
+        }
+    }
+
     @Test("update warns if a new timing keeps it from trying a new service")
     func timingAndService() async {
         await #expect(processExitsWith: .success) {

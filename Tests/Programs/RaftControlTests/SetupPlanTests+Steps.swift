@@ -96,6 +96,7 @@ extension SetupPlanTests {
 
         var updated = old
         updated.serviceArguments = new.service.raftdArguments
+        updated.remember([new.files])
         #expect(notes(in: .updating(to: new, on: facts)) == [updated])
 
         var left = old

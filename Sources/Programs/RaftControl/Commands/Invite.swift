@@ -60,6 +60,7 @@ extension Installation {
         let installedState = installedState
         var note = installedState.note ?? SetupProgressNote()
         let version = note.issueInvitationVersion(for: files, at: WallClock.millisecondsSince1970)
+        note.remember([files])
         if note != installedState.note { try write(note) }
         return Invitation(
             name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: version)

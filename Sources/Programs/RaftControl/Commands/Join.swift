@@ -100,14 +100,14 @@ extension CommandContext {
         let setup = try installation.validateSetup(invitation.files)
         let untriedCheckNotice = try verifyNewHealthCheck(of: setup, on: installation, view)
         let facts = try installation.readMachineFacts(for: setup)
-        var outcome = SetupOutcome(
-            installing: setup, over: try? installation.readSharedFiles(), on: facts, view)
+        let old = try? installation.readSharedFiles()
+        var outcome = SetupOutcome(installing: setup, over: old, on: facts, view)
         // With `--check-on all`, a peer that starts now runs the check at once.
         if facts.peer != nil || setup.service.options.checkScope != .all {
             outcome.untriedCheckNotice = untriedCheckNotice
         }
         if facts.peer == nil { outcome.isChanged = true }
-        let plan = SetupPlan.joining(invitation, setup, on: facts)
+        let plan = SetupPlan.joining(invitation, setup, over: old, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
         return (outcome, plan)
     }

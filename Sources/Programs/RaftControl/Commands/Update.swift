@@ -57,7 +57,8 @@ extension Command {
                 prints the fields changed and needsRestart.
 
                 A new floating address must be unused, and a new health check must pass if the
-                service runs here. If update refuses a change, it leaves the machine as it was.
+                service runs here. update refuses to run on a machine that has missed the last
+                change of the others. After a refusal, the machine is as it was.
 
                 With NAME alone, update prints the current options. All that it changes then is an
                 outdated gate, the drop-in that keeps a unit from starting on any machine but the
@@ -195,8 +196,12 @@ extension CommandContext {
         let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
         let earlierOutcome = SetupOutcome(of: formerID, in: oldConfiguration, on: facts, view)
-        try setup.checkMembershipChange(from: oldConfiguration, installedState)
         try setup.checkServiceIsNotOverridden(on: facts)
+        try MissedChangeCheck(
+            files: old, newFiles: setup.files, installedState: installedState, ownID: formerID,
+            view: viewDespiteOtherKeys(view, of: oldConfiguration, ownID: formerID)
+        ).run(naming: oldConfiguration)
+        try setup.checkMembershipChange(from: oldConfiguration, installedState)
         try installation.checkNewPort(
             in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
         try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
@@ -212,7 +217,7 @@ extension CommandContext {
 
         // Install the files and reload the peer. In a dry run, the executor changes nothing.
         let outcome = SetupOutcome(installing: setup, over: old, on: facts, view)
-        let plan = SetupPlan.updating(to: setup, on: facts)
+        let plan = SetupPlan.updating(to: setup, over: old, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
 
         // Work out the commands that carry the change to the other machines.
@@ -248,6 +253,16 @@ extension CommandContext {
         lines += remainingWorkLines(after: outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }
         return try printSetupResult(outcome, lines)
+    }
+
+    /// Returns `view`, or asks again without a key if no other peer has answered.
+    ///
+    /// The peers ignore the signed requests of a machine that has missed the rotation of the key.
+    private func viewDespiteOtherKeys(
+        _ view: ClusterView, of file: ClusterConfiguration, ownID: NodeID
+    ) throws -> ClusterView {
+        guard file.keyFile != nil, view.reports.allSatisfy({ $0.id == ownID }) else { return view }
+        return try ClusterClient(file).fetchClusterView(until: .now + .milliseconds(500))
     }
 
     /// Returns a copy of the files with the options of `raftctl update` applied, without writing

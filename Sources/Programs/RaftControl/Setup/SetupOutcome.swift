@@ -70,7 +70,7 @@ struct SetupOutcome {
     ///
     /// Peers with different timings ignore each other, so after a change the order of the restarts
     /// matters.
-    private static let timingKeys: Set = ["heartbeatMilliseconds", "electionTimeoutMilliseconds"]
+    static let timingKeys: Set = ["heartbeatMilliseconds", "electionTimeoutMilliseconds"]
 
     /// Whether the running peer has to be restarted for the new configuration to take full effect.
     var needsRestart: Bool {

@@ -44,6 +44,12 @@ struct SetupProgressNote: Equatable {
     /// The value is `nil` if no `init` is unfinished, or if version 0.3.0 wrote the note.
     var undoCommands: [String]?
 
+    /// The digests of each `SharedPart` that this machine has had, for `MissedChangeCheck`.
+    var knownDigests: [String] = []
+
+    /// The most digests that the note keeps, which is enough for the last few dozen changes.
+    private static let maximumKnownDigests = 64
+
     var text: String {
         JSONWriter.objectLine { json in
             json.write(unfinishedCommand?.rawValue, "unfinished")
@@ -53,7 +59,22 @@ struct SetupProgressNote: Equatable {
             json.write(digest, "sha256")
             json.write(texts: serviceArguments, "arguments")
             if let undoCommands { json.write(texts: undoCommands, "undo") }
+            if !knownDigests.isEmpty { json.write(texts: knownDigests, "known") }
         }
+    }
+
+    /// Records that this machine has had these versions of the files, the newest last.
+    mutating func remember(_ versions: [SharedClusterFiles?]) {
+        for files in versions.compactMap(\.self) {
+            let digests = SharedPart.allCases.compactMap { $0.digest(of: files) }
+            knownDigests = knownDigests.filter { !digests.contains($0) } + digests
+        }
+        knownDigests = knownDigests.suffix(Self.maximumKnownDigests)
+    }
+
+    /// Returns whether `files` are those of the last invitation that this machine has accepted.
+    func cameWithInvitation(_ files: SharedClusterFiles) -> Bool {
+        files.digest == digest && version.changedAt <= version.issuedAt
     }
 
     /// Returns the version for a new invitation that contains `files`.
@@ -96,6 +117,6 @@ extension SetupProgressNote {
             clusterIDs: clusterIDs,
             version: .init(changedAt: changed, issuedAt: issued), digest: digest,
             serviceArguments: service,
-            undoCommands: json["undo"]?.texts)
+            undoCommands: json["undo"]?.texts, knownDigests: json["known"]?.texts ?? [])
     }
 }

@@ -5,10 +5,13 @@ internal import RaftResources
 extension SetupPlan {
     /// Returns the plan of `raftctl join`, which installs an invitation and then reloads the peer,
     /// or starts it if it is not running.
-    static func joining(_ invitation: Invitation, _ setup: ValidatedSetup, on facts: MachineFacts)
-        -> SetupPlan
-    {
+    static func joining(
+        _ invitation: Invitation, _ setup: ValidatedSetup, over old: SharedClusterFiles? = nil,
+        on facts: MachineFacts
+    ) -> SetupPlan {
         var note = SetupProgressNote(accepting: invitation)
+        note.knownDigests = facts.installedState.note?.knownDigests ?? []
+        note.remember([old, setup.files])
         note.digest = setup.files.digest
         note.serviceArguments = setup.files.service.raftdArguments
         var steps = installationSteps(for: setup, note, on: facts)
@@ -20,8 +23,11 @@ extension SetupPlan {
 
     /// Returns the plan of `raftctl update`, which installs the changed files and reloads the peer
     /// if it is running.
-    static func updating(to setup: ValidatedSetup, on facts: MachineFacts) -> SetupPlan {
+    static func updating(
+        to setup: ValidatedSetup, over old: SharedClusterFiles? = nil, on facts: MachineFacts
+    ) -> SetupPlan {
         var note = facts.installedState.note ?? SetupProgressNote()
+        note.remember([old, setup.files])
         note.serviceArguments = setup.files.service.raftdArguments
         return planWithFileRollback(
             steps: installationSteps(for: setup, note, on: facts), setup.units, on: facts)
