@@ -22,6 +22,7 @@ import time
 
 CONFIG = "/etc/raft/test.json"
 DROP_IN = "/run/systemd/system/raftd@test.service.d/test.conf"
+ACCESS_LIST = "system.posix_acl_access"
 SOCKET = "/run/systemd/system/raftctl-serve@test.socket"
 
 
@@ -150,6 +151,25 @@ def a_refused_reload_fails():
     configure()
     call("systemctl", "reload", "raftd@test")
     check(show("MainPID") == process, "the peer runs on")
+
+
+def keeps_secrets_in_private_files():
+    call("raftctl", "put", "token", "secret", "--timeout", "10s")
+    for command in ("invite test", "export --timeout 10s"):
+        call("sh", "-c", f"umask 022; rm -f /run/saved; raftctl {command} >/run/saved")
+        check(os.stat("/run/saved").st_mode & 0o777 == 0o600, f"{command} leaves its file open")
+    # The owner, the user 1 and the mask may read, but not the group, which the mode alone would admit.
+    entries = ((1, 6, 0), (2, 4, 1), (4, 0, 0), (16, 4, 0), (32, 0, 0))
+    os.setxattr("/run/saved", ACCESS_LIST, struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *one) for one in entries))
+    os.chown("/run/saved", 2, 3)
+
+    def access():
+        status = os.stat("/run/saved")
+        return status.st_uid, status.st_gid, status.st_mode, os.getxattr("/run/saved", ACCESS_LIST)
+    before = access()
+    call("raftctl", "export", "--output", "/run/saved", "--timeout", "10s")
+    check(access() == before, f"a replaced export has {access()} instead of {before}")
+    os.remove("/etc/raft/test.setup")
 
 
 def stops():
@@ -361,7 +381,7 @@ def is_removed():
 
 
 TESTS = [is_installed, starts, comes_back_however_often_it_is_killed, reloads, a_refused_reload_fails,
-         stops, logs_to_the_journal, guards_a_command, lets_the_guard_finish, signs,
+         keeps_secrets_in_private_files, stops, logs_to_the_journal, guards_a_command, lets_the_guard_finish, signs,
          waits_for_its_address, waits_for_its_port, stops_in_time_whatever_hangs,
          gives_up_what_a_restart_cannot_fix, serves, is_removed]
 
