@@ -114,8 +114,8 @@ let package = Package(
             "Service/RaftStoreClient", "Raft", "RaftClient", "RaftConfiguration", "RaftPOSIX",
             "RaftStore", "RaftWire"),
         module(
-            "Service/RaftVerdict", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
-            "RaftJSON", "RaftStore", "RaftWire"),
+            "Service/RaftVerdict", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration", "RaftJSON", "RaftStore", "RaftWire"),
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(

@@ -28,7 +28,7 @@ groups:
       - alert: RaftOutage
         expr: >
           group by (cluster, exported_cluster) (
-            raft_finding{severity="outage", code!~"noMajority|noLeader|nothingToJoin"}
+            raft_finding{severity="outage", code!~"noMajority|noLeader|nothingToJoin|keyNeeded|allPeersNeeded"}
             or (
               raft_finding{severity="outage"} unless on (cluster, exported_cluster)
                 (raft_healthy unless ignoring (code, severity) raft_finding{severity="outage"})

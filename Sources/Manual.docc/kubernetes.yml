@@ -1,4 +1,6 @@
 # Three peers as a StatefulSet. Outside the namespace "default", change the addresses.
+# First create the signing key:
+#   raftctl keygen | kubectl create secret generic raft --from-file=cluster.key=/dev/stdin
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: raft }
@@ -9,6 +11,7 @@ data:
     {
       "cluster": "scheduler",
       "electionTimeoutMilliseconds": [3000, 4500],
+      "keyFile": "/etc/raft/cluster.key",
       "peers": [
         { "id": 1, "address": "raft-0.raft.default.svc.cluster.local:7001" },
         { "id": 2, "address": "raft-1.raft.default.svc.cluster.local:7001" },
@@ -72,7 +75,11 @@ spec:
           volumeMounts:
             - { name: configuration, mountPath: /etc/raft }
       volumes:
-        - { name: configuration, configMap: { name: raft } }
+        - name: configuration
+          projected:
+            # raftd refuses a key that every user can read. If your image does not run as root, give the pod an fsGroup.
+            defaultMode: 0440
+            sources: [{ configMap: { name: raft } }, { secret: { name: raft } }]
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }

@@ -1,3 +1,4 @@
+internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftJSON
 internal import RaftPOSIX
@@ -133,11 +134,10 @@ extension ClusterConfiguration {
         return "\(groups.joined(separator: "; ")); \(consequence)"
     }
 
-    /// Returns a warning if the `unsigned` setting is present although there is no key file.
-    ///
-    /// The setting says whether to accept unsigned datagrams, so it has no effect without keys.
+    /// Returns a warning if the file says that unsigned datagrams are refused, although there is no
+    /// key file.
     package func ineffectiveSettingWarning(keyFile: String?) -> String? {
-        guard hasUnsignedSetting, keyFile == nil else { return nil }
+        guard hasUnsignedSetting, unsigned == .refused, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"
     }
 }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftAuthentication
 package import RaftMembers
 internal import RaftPOSIX
 
@@ -10,7 +11,19 @@ extension ClusterConfiguration {
     package var file: ClusterFile {
         ClusterFile(
             peers: listedPeers.map(ClusterFile.Peer.init), failover: timing.failover,
-            isPreempting: isPreempting, mayBootstrap: mayBootstrap)
+            isPreempting: isPreempting, mayBootstrap: mayBootstrap,
+            bootstrapConditions: bootstrapConditions)
+    }
+
+    /// What this file demands before its peers create a new cluster.
+    package var bootstrapConditions: BootstrapConditions {
+        let isLocal = listedPeers.map(\.address).allSatisfy {
+            // A name such as `localhost.example.org` is looked up, and can be another machine.
+            $0.isName ? $0.host.lowercased() == "localhost" : $0.isLoopback
+        }
+        return BootstrapConditions(
+            needsAllPeers: !isLocal && !hasBootstrapSetting,
+            needsKey: !isLocal && unsigned != .accepted)
     }
 
     /// A digest of this cluster file, which peers exchange to detect differences between their

@@ -40,12 +40,16 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// an operator.
     package let mayBootstrap: Bool
 
+    /// Whether the cluster file sets `bootstrap` explicitly.
+    let hasBootstrapSetting: Bool
+
     /// The path of the key file, or `nil` if the cluster has no keys.
     ///
     /// A relative path in the cluster file has already been resolved against that file's directory.
     package let keyFile: String?
 
-    /// Whether peers and clients that have keys still accept unsigned datagrams.
+    /// Whether peers and clients that have keys still accept unsigned datagrams, and whether peers
+    /// without keys may create a cluster across machines.
     package let unsigned: UnsignedDatagramPolicy
 
     /// Whether the cluster file sets `unsigned` explicitly.
@@ -133,7 +137,9 @@ extension ClusterConfiguration {
         cluster = try file["cluster"].clusterName()
         timing = try Timing(file)
         isPreempting = try file["preempt", default: .bool(false)].boolean()
-        mayBootstrap = try file["bootstrap", default: .bool(true)].boolean()
+        let bootstrap = file["bootstrap", default: .bool(true)]
+        mayBootstrap = try bootstrap.boolean()
+        hasBootstrapSetting = !bootstrap.isDefault
         keyFile = try file["keyFile", default: .null].keyFile()
         let policy = file["unsigned", default: .string("refused")]
         unsigned = try policy.enumCase(expecting: #""refused" or "accepted""#)

@@ -67,6 +67,7 @@ package struct PeerFiles: ~Copyable {
             settings.recordedEndpoints[member.id] = SocketAddress(text: member.address)
         }
         settings.mayBootstrap = configuration.mayBootstrap
+        settings.bootstrapConditions = configuration.bootstrapConditions
         settings.memory = storage.clusterMemory
         settings.addressBook = savedAddressBook
         settings.floatingHosts = floatingHosts

@@ -41,13 +41,17 @@ package struct ClusterFile: Hashable, Sendable {
     /// operator.
     package var mayBootstrap: Bool
 
+    package var bootstrapConditions: BootstrapConditions
+
     package init(
-        peers: [Peer], failover: FailoverMode, isPreempting: Bool, mayBootstrap: Bool = true
+        peers: [Peer], failover: FailoverMode, isPreempting: Bool, mayBootstrap: Bool = true,
+        bootstrapConditions: BootstrapConditions = BootstrapConditions()
     ) {
         self.peers = peers
         self.failover = failover
         self.isPreempting = isPreempting
         self.mayBootstrap = mayBootstrap
+        self.bootstrapConditions = bootstrapConditions
     }
 
     package subscript(id: NodeID) -> Peer? { peers.first { $0.id == id } }

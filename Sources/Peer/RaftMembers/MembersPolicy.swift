@@ -51,11 +51,15 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Its cluster file may list other peers, and they may have a newer membership record.
     let startupWaitEnd: Instant
 
+    /// Whether this peer signs its datagrams.
+    let hasKeys: Bool
+
     /// The id of the request that started the last recovery, so that a retransmitted request does
     /// not start another one.
     var recoveryRequest: UInt64?
 
-    /// Whether this peer has already logged that `"bootstrap": false` is making it wait.
+    /// Whether this peer has already logged that `"bootstrap": false` or a missing key is making it
+    /// wait.
     ///
     /// The flag is reset when the peer finds a leader or gets a new membership record.
     var hasReportedBootstrapWait = false
@@ -101,7 +105,8 @@ package struct MembersPolicy: Hashable, Sendable {
     }
 
     /// Creates the policy for a node that has just started.
-    package init(for node: RaftNode, at now: Instant) {
+    package init(for node: RaftNode, hasKeys: Bool, at now: Instant) {
+        self.hasKeys = hasKeys
         let isAlone = node.record?.ids == [node.id] && !node.learners.isEmpty
         startupWaitEnd = isAlone ? now + node.contactTimeout : .zero
     }
@@ -187,12 +192,15 @@ package struct MembersPolicy: Hashable, Sendable {
         var requests: [Reconfiguration] = []
         let mustQuarantine = needsQuarantine(node, at: now)
         if mustQuarantine != node.isQuarantined { requests.append(.quarantined(mustQuarantine)) }
+        let rule = mustQuarantine ? .never : bootstrapRule(for: file)
         if !file.mayBootstrap {
             // A peer for which the operator has vouched can be bootstrapping even without
             // permission.
-            if node.mayBootstrap || node.isBootstrapping { requests.append(.bootstrap(false)) }
-        } else if node.mayBootstrap == mustQuarantine, PeerMembershipPhase(of: node) == .empty {
-            requests.append(.bootstrap(!mustQuarantine))
+            if node.bootstrapRule != rule || node.isBootstrapping {
+                requests.append(.bootstrap(rule))
+            }
+        } else if node.bootstrapRule != rule, PeerMembershipPhase(of: node) == .empty {
+            requests.append(.bootstrap(rule))
         }
         guard node.disk != nil else { return requests }
         // A leaving peer may become the leader if its cluster file lists it again, or if none of
@@ -230,6 +238,8 @@ package struct MembersPolicy: Hashable, Sendable {
         if !leads { blockedChange = nil }
         updateLeaderSearchIdleFlag(of: node, context.file, at: context.now)
         switch PeerMembershipPhase(of: node) {
+        case .empty where isWaitingForKey(node, context.file, at: context.now):
+            return reportBootstrapWaitOnce(.awaitsKey)
         case .empty:
             let waits =
                 !context.file.mayBootstrap && hasListenedLongEnoughForMembers(node, at: context.now)
@@ -264,8 +274,7 @@ package struct MembersPolicy: Hashable, Sendable {
         search?.isIdle = isIdle
     }
 
-    /// Returns an action that logs, only once, that this peer is waiting because of `"bootstrap":
-    /// false`.
+    /// Returns an action that logs, only once, why this peer may not create or recover a cluster.
     mutating func reportBootstrapWaitOnce(_ event: MembershipEvent) -> [PolicyDecision] {
         defer { hasReportedBootstrapWait = true }
         return hasReportedBootstrapWait ? [] : [.report(event)]

@@ -33,6 +33,10 @@ extension MembersPolicy {
         guard file.mayBootstrap || PeerMembershipPhase(of: node) != .empty else {
             return .refused("it has heard no cluster, and may not create one")
         }
+        guard bootstrapBlocker(node, file) == nil else {
+            return .refused(
+                "it has heard no cluster, and may not create one yet; see raftctl state")
+        }
         guard node.isMember else { return .refused("it is not a member yet; see raftctl members") }
         guard !node.mayVote, node.mayHaveOutdatedMembers != isForFile else { return .allowsVoting }
         return .refused(

@@ -95,6 +95,8 @@ package enum MembershipEvent: Hashable, Sendable {
     case changeBlocked(String)
     /// The peer is waiting to join a cluster, because `"bootstrap": false` forbids creating one.
     case awaitsCluster
+    /// The peer has found no cluster to join, and may not create one without a signing key.
+    case awaitsKey
     /// The peer is waiting for `raftctl recover`, because `"bootstrap": false` forbids recovering
     /// automatically.
     case awaitsManualRecovery

@@ -41,18 +41,23 @@ extension Peer {
     ///   - dataDirectory: The directory for the peer's durable state, which is created if it is
     ///     missing.
     ///   - listen: The address to listen on. The default is this peer's address in `peers`.
-    ///   - keys: Up to four keys from `raftctl keygen`. The first one is used for signing.
+    ///   - keys: Up to four keys from `raftctl keygen`. The first one is used for signing. Peers on
+    ///     several machines create a cluster only with a key, unless you pass an empty list.
     ///   - electionTimeout: The shortest election timeout, from 200 ms to 3,333 ms.
     ///   - bootstrap: Whether the peers may create a new cluster, or recover from a lost majority.
+    ///     By default they may, but a new cluster on several machines needs all of its peers. With
+    ///     `true`, a majority is enough.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
     /// - Throws: ``PeerError/failed(_:)``, which names a wrong argument or a file that cannot be
     ///   used.
     public convenience init(
         _ machine: Machine = EmptyStateMachine(), cluster: String, peers: [NodeID: String],
-        id: NodeID, dataDirectory: String, listen: String? = nil, keys: [String] = [],
-        electionTimeout: Duration = .seconds(3), bootstrap: Bool = true,
+        id: NodeID, dataDirectory: String, listen: String? = nil, keys: [String]? = nil,
+        electionTimeout: Duration = .seconds(3), bootstrap: Bool? = nil,
         log: (@Sendable (String) -> Void)? = nil
     ) throws {
+        let acceptsUnsigned = keys == []
+        let keys = keys ?? []
         guard !dataDirectory.isEmpty else {
             throw invalidArgumentError("dataDirectory", expected: "a path", found: "nothing")
         }
@@ -69,7 +74,8 @@ extension Peer {
               "_note": "The program replaces this file at each start.",
               "cluster": \(cluster.quoted),
               "electionTimeoutMilliseconds": \([timeouts.lowerBound, timeouts.upperBound].map(\.milliseconds)),
-              "bootstrap": \(bootstrap),
+              "bootstrap": \(bootstrap?.description ?? "null"),
+              "unsigned": \(acceptsUnsigned ? "accepted".quoted : "null"),
               "keyFile": \(keys.isEmpty ? "null" : "cluster.key".quoted),
               "peers": [\(try Self.jsonObjects(for: peers).joined(separator: ","))
               ]

@@ -109,9 +109,9 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// throws, the port and the data directory are free, and the state machine gets no further
     /// commands.
     ///
-    /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, or the state
-    ///   machine refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
-    ///   ``PeerError/stopped``.
+    /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, the state machine
+    ///   refuses a snapshot, or the peer finds no cluster to join and lacks the key to create one.
+    ///   A second call throws ``PeerError/alreadyRunning`` or ``PeerError/stopped``.
     public func run() async throws {
         try mailbox.markRunning()
         try await runThread()

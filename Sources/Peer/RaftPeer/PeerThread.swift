@@ -28,6 +28,12 @@ struct PeerThread: Host, ~Copyable {
     private var pendingCalls = PendingCalls()
     private var nextActivitySampleTime = Instant.zero
 
+    private static let missingKey = PeerError.failed(
+        "found no cluster to join, and creates none without a signing key; pass every peer the "
+            + "same key from raftctl keygen, as keys: or keyFile:. If you trust everybody who can "
+            + #"reach the peers, pass keys: [], or set "unsigned": "accepted" in your cluster file"#
+    )
+
     /// Runs a peer until it is asked to stop, and then frees its port and data directory and closes
     /// the mailbox.
     static func runPeerUntilStopped(
@@ -157,6 +163,8 @@ struct PeerThread: Host, ~Copyable {
                 isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
         pendingCalls.isShuttingDown = server.peer.isReadyToExit
+        // `raftd` only logs this, but a program may have no log.
+        if server.peer.isWaitingForKey(at: now) { pendingCalls.failure = Self.missingKey }
         return results + pendingCalls.dispatch(actions)
     }
 

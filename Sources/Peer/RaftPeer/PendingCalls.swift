@@ -40,7 +40,7 @@ struct PendingCalls {
     var isShuttingDown = false
 
     /// The error that forces the peer to stop, or `nil` if there is none.
-    private(set) var failure: PeerError?
+    var failure: PeerError?
 
     /// The unfinished calls of `lead`, oldest first.
     ///

@@ -120,6 +120,8 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           Heartbeats were sent late, for lack of CPU time or memory. Fields: delayMicroseconds.
         hookFailed (error)
           The command of --on-change did not start, failed or took too long. Fields: detail.
+        keyAwaited (error)
+          The peer has found no cluster to join, and creates none without a signing key.
         keysRead (info)
           The peer has read the key file, and signs with this key. Fields: key, keys.
         keysRefused (error)

@@ -7,6 +7,7 @@ import RaftDaemon
 import RaftGuard
 import RaftHost
 import RaftResources
+import RaftServer
 import RaftStorage
 
 /// Implements `raftd --check`, which tests whether a peer could start with the given arguments.
@@ -80,7 +81,13 @@ struct Preflight {
     }
 
     private mutating func checkKeys() {
-        guard let path = runOptions.daemonOptions.keyFile else { return }
+        guard let path = runOptions.daemonOptions.keyFile else {
+            guard runOptions.configuration.bootstrapConditions.needsKey else { return }
+            return report.add(
+                .doubtful,
+                "no signing key: this peer can join a cluster, but creates none; set \"keyFile\" to "
+                    + "a key from raftctl keygen, or set \"unsigned\": \"accepted\"")
+        }
         do throws(ConfigurationError) {
             let ring = try KeyFile.load(path)
             report.add(.good, "key file \(path.printable): \(ring)")

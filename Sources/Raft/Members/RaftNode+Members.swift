@@ -29,8 +29,8 @@ package enum Reconfiguration: Hashable, Sendable {
     /// Sets how the followers find out that their leader is lost.
     case failover(FailoverMode)
 
-    /// Sets whether this peer may help to bootstrap a new cluster while its disk is empty.
-    case bootstrap(Bool)
+    /// Sets when this peer may help to bootstrap a new cluster while its disk is empty.
+    case bootstrap(BootstrapRule)
 
     /// Sets whether this peer is quarantined, which keeps it from voting and leading because a
     /// second cluster may exist.
@@ -117,7 +117,7 @@ extension RaftNode {
             self.storage = storage
             if storage != .writable { role.follower?.preVote = nil }
         case .failover(let mode): setFailoverMode(mode, &step)
-        case .bootstrap(let isAllowed): setBootstrapAllowed(isAllowed, &step)
+        case .bootstrap(let rule): setBootstrapRule(rule, &step)
         case .quarantined(let mustQuarantine):
             // A sole member has no leader to wait for, but its election timer may have just been
             // reset. Schedule the election now.

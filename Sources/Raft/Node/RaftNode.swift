@@ -124,10 +124,8 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
     package internal(set) var isBootstrapping = false
 
-    /// Whether this peer may create a new cluster when a majority of the peers have empty disks.
-    ///
-    /// If not, it can only join an existing cluster.
-    package internal(set) var mayBootstrap = true
+    /// Which peers must have empty disks before this peer creates a new cluster.
+    package internal(set) var bootstrapRule = BootstrapRule.majority
 
     /// The times at which this peer may send its next heartbeats when it is the leader.
     var heartbeats: HeartbeatSchedule

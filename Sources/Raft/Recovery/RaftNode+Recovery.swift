@@ -11,8 +11,8 @@
 ///
 /// A peer gains its voting rights in one of two ways:
 ///
-/// - A majority of the peers has empty disks, and so does every peer that has replied. The cluster
-///   is new, so there are no promises to keep.
+/// - Enough peers for the ``BootstrapRule`` have empty disks, and so does every peer that has
+///   replied. The cluster is new, so there are no promises to keep.
 /// - All other peers have replied. The peer may then vote above the highest term in the replies.
 ///
 /// The same probing is used after a disk was rolled back, and when the cluster file may be outdated
@@ -45,7 +45,17 @@ struct VotingRightsRecovery: Hashable, Sendable {
         let term: Term
         let lastLog: LogPosition
         let isEmpty: Bool
+
+        /// How many times the peer has been probed again since this reply.
+        var age = 0
     }
+
+    /// For how many rounds of probes a reply counts while the peer waits to bootstrap a cluster.
+    ///
+    /// That is about two seconds. Suppose that peer 1 starts without its volume, replies that it is
+    /// empty, and is stopped to get the volume back. If peers 2 and 3 kept that reply until they
+    /// were allowed to bootstrap, they would create a second cluster.
+    private static let maximumReplyAge = 4
 
     init(at now: Instant, _ mismatch: MembershipMismatch? = nil) {
         requests = RequestSchedule(at: now)
@@ -72,6 +82,15 @@ struct VotingRightsRecovery: Hashable, Sendable {
         requests.scheduleRetry(after: now, maxBackoff: Timing.maxRecoveryBackoff)
     }
 
+    /// Drops the replies of the peers that have not replied again for several rounds.
+    mutating func expireReplies() {
+        replies = replies.compactMapValues { reply in
+            var reply = reply
+            reply.age += 1
+            return reply.age > Self.maximumReplyAge ? nil : reply
+        }
+    }
+
     /// Returns whether the cluster appears to be new, because this peer and all peers that have
     /// replied have empty disks.
     func clusterAppearsNew(to node: RaftNode) -> Bool {
@@ -81,10 +100,10 @@ struct VotingRightsRecovery: Hashable, Sendable {
     /// Returns the voting rights that the replies so far justify, or `nil` if more replies are
     /// needed.
     ///
-    /// If a majority of the peers is empty, counting this peer, then no leader has ever been
-    /// elected. So the cluster is new, unless some reply shows otherwise. In every other case,
-    /// *all* other peers must have replied. Any candidate that this peer voted for is among them,
-    /// and has already reached the term of that vote (see <doc:Safety>).
+    /// While every reply shows an empty disk, the ``BootstrapRule`` says how many replies make the
+    /// cluster new. In every other case, *all* other peers must have replied. Any candidate that
+    /// this peer voted for is among them, and has already reached the term of that vote (see
+    /// <doc:Safety>).
     ///
     /// Replies from a majority would not be enough. Suppose that there are five peers, and that
     /// peer 2 votes for peer 1 in term 5 while the other requests of peer 1 are delayed. Peer 2
@@ -95,17 +114,32 @@ struct VotingRightsRecovery: Hashable, Sendable {
     func votingRights(of node: RaftNode) -> VotingRights? {
         let state = node.durable
         let log = node.log
-        if clusterAppearsNew(to: node), !node.mayBootstrap { return nil }
-        if clusterAppearsNew(to: node),
-            node.membership.isQuorum(where: { $0 == node.id || !lacksReply(from: $0) })
-        {
-            return .unlimited
+        if clusterAppearsNew(to: node) {
+            return satisfiesBootstrapRule(of: node) ? .unlimited : nil
         }
         guard !node.others.contains(where: lacksReply) else { return nil }
         return VotingRights(
             floor: replies.values.map(\.term).reduce(state.term, max),
             log: replies.values.map(\.lastLog).reduce(log.last, max))
     }
+
+    private func satisfiesBootstrapRule(of node: RaftNode) -> Bool {
+        switch node.bootstrapRule {
+        case .never: false
+        case .allPeers: !node.others.contains(where: lacksReply)
+        case .majority: node.membership.isQuorum { $0 == node.id || !lacksReply(from: $0) }
+        }
+    }
+}
+
+/// Which peers must have empty disks before a peer creates a new cluster.
+package enum BootstrapRule: Hashable, Sendable {
+    /// The peer only joins a cluster that exists.
+    case never
+    /// Every peer, because a silent one may have the data of a cluster.
+    case allPeers
+    /// A majority of the peers, which cannot have elected a leader unless disks were lost.
+    case majority
 }
 
 extension RaftNode {
@@ -115,9 +149,10 @@ extension RaftNode {
         guard let recovery, step.now >= recovery.requests.nextSendTime else { return }
         reportAwaitedPeers(&step)
         self.recovery?.scheduleNextProbeRound(at: step.now)
-        // A peer that may not bootstrap keeps probing all peers, in order to learn when they have
-        // created a cluster.
-        let probesAll = !mayBootstrap && recovery.clusterAppearsNew(to: self)
+        // The others may create a cluster without this peer, whose rule is stricter than theirs or
+        // whose probes are lost. So it keeps probing the peers that have replied too.
+        let probesAll = bootstrapRule != .majority && clusterAppearsNew
+        if probesAll { self.recovery?.expireReplies() }
         for peer in others where probesAll || recovery.lacksReply(from: peer) {
             sendProbe(peer, &step)
         }
@@ -130,6 +165,9 @@ extension RaftNode {
     public var awaitedPeers: [NodeID] {
         mayVote ? [] : others.filter { recovery?.lacksReply(from: $0) ?? false }
     }
+
+    /// Whether this peer is probing the others, and has seen only empty disks, including its own.
+    package var clusterAppearsNew: Bool { recovery?.clusterAppearsNew(to: self) ?? false }
 
     /// Returns whether the node is waiting for `peer` to reply to a probe, which the node repeats
     /// on its own.
@@ -162,11 +200,12 @@ extension RaftNode {
         step.observe(.votingRightsVouched)
     }
 
-    /// Sets whether this peer may bootstrap a new cluster, and stops a bootstrap in progress if it
-    /// may not.
-    mutating func setBootstrapAllowed(_ isAllowed: Bool, _ step: inout Step) {
-        mayBootstrap = isAllowed
-        guard isBootstrapping, !isAllowed else { return }
+    /// Sets when this peer may bootstrap a new cluster.
+    ///
+    /// A bootstrap in progress stops, and begins again if new replies satisfy the new rule.
+    mutating func setBootstrapRule(_ rule: BootstrapRule, _ step: inout Step) {
+        bootstrapRule = rule
+        guard isBootstrapping, rule != .majority else { return }
         recovery = VotingRightsRecovery(at: step.now)
         isBootstrapping = false
         abandonCampaign(&step)

@@ -118,7 +118,23 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "an `unsigned` setting without a key file causes a warning, as does a cluster name that looks like a secret key"
+        "a new cluster needs all peers and a key, unless its file is local or says otherwise",
+        arguments: [
+            ("127.1.2.3", "", false, false), ("[::1]", "", false, false),
+            ("LocalHost", "", false, false), ("localhost.example.org", "", true, true),
+            ("10.0.1.11", "", true, true), ("db1", #""bootstrap":null,"#, true, true),
+            ("db1", #""bootstrap":true,"#, false, true),
+            ("db1", #""unsigned":"accepted","#, true, false),
+            ("db1", #""unsigned":"refused","#, true, true),
+        ])
+    func bootstrapConditions(host: String, settings: String, allPeers: Bool, key: Bool) throws {
+        let peers = #"[{"id":1,"address":"localhost:1"},{"id":2,"address":"\#(host):2"}]"#
+        let file = try configuration(#"{"cluster":"a",\#(settings)"peers":\#(peers)}"#)
+        #expect(file.bootstrapConditions == .init(needsAllPeers: allPeers, needsKey: key))
+    }
+
+    @Test(
+        "refusing unsigned datagrams without a key file causes a warning, as does a cluster name that looks like a secret key"
     )
     func warnings() throws {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
@@ -126,6 +142,8 @@ struct ConfigurationTests {
         let explicit = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)
         #expect(implicit.ineffectiveSettingWarning(keyFile: nil) == nil)
         #expect(explicit.ineffectiveSettingWarning(keyFile: "a.key") == nil)
+        let accepting = try configuration(#"{"cluster":"a","unsigned":"accepted",\#(peers)}"#)
+        #expect(accepting.ineffectiveSettingWarning(keyFile: nil) == nil)
         #expect(
             explicit.ineffectiveSettingWarning(keyFile: nil)
                 == "unsigned: has no effect without keys; nothing is signed")

@@ -29,7 +29,7 @@ struct Bench {
     /// Creates a member in term 5, or a peer with an empty disk.
     ///
     /// Each member's disk id equals its peer id.
-    init(_ file: ClusterFile = file([1, 2, 3]), isEmpty: Bool = false) {
+    init(_ file: ClusterFile = file([1, 2, 3]), isEmpty: Bool = false, hasKeys: Bool = false) {
         let members = Self.file([1, 2, 3]).peers.map {
             MembershipRecord.Member($0.id, disk: $0.id.number, address: $0.address, priority: 1)
         }
@@ -41,7 +41,7 @@ struct Bench {
             timing: Timing(isProbing: false),
             limits: ReplicationLimits(requestBytes: 526, entryBytes: 64),
             restoring: isEmpty ? .empty : voter, log: Log(), at: now, using: &generator)
-        policy = MembersPolicy(for: node, at: now)
+        policy = MembersPolicy(for: node, hasKeys: hasKeys, at: now)
     }
 
     var context: PolicyContext {

@@ -71,12 +71,12 @@ struct PolicyTests {
         while bench.now < end {
             #expect(bench.decide() == [])
             #expect(bench.node.isQuarantined)
-            #expect(!bench.node.mayBootstrap)
+            #expect(bench.node.bootstrapRule == .never)
             bench.advanceClock(by: (bench.policy.deadline ?? end + .seconds(1)) - bench.now)
         }
         #expect(bench.now == end)
         #expect(bench.decide() == [])
-        #expect(bench.node.mayBootstrap)
+        #expect(bench.node.bootstrapRule == .majority)
     }
 
     @Test(
@@ -93,7 +93,37 @@ struct PolicyTests {
         #expect(
             bench.runWithoutLeader(replyingDisks: [:])
                 == (isAllowed ? [] : [.report(.awaitsCluster)]))
-        #expect(bench.node.mayBootstrap == (isAllowed && !hearsCluster))
+        #expect(bench.node.bootstrapRule == (isAllowed && !hearsCluster ? .majority : .never))
+    }
+
+    @Test(
+        "a peer across machines waits for a key and then for all peers, and vouching ends neither wait",
+        arguments: [false, true])
+    func bootstrapBlockers(hasKeys: Bool) {
+        var bench = Bench(isEmpty: true, hasKeys: hasKeys)
+        bench.file.bootstrapConditions = BootstrapConditions(needsAllPeers: true, needsKey: true)
+        #expect(
+            bench.runWithoutLeader(replyingDisks: [:]) == (hasKeys ? [] : [.report(.awaitsKey)]))
+        #expect(bench.node.bootstrapRule == (hasKeys ? .allPeers : .never))
+        #expect(
+            bench.policy.bootstrapBlocker(bench.node, bench.file)
+                == (hasKeys ? .silentPeers : .missingKey))
+        #expect(
+            bench.policy.outcomeOfOperatorVouch(
+                isForFile: false, bench.node, bench.file, at: bench.now)
+                == .refused(
+                    "it has heard no cluster, and may not create one yet; see raftctl state"))
+    }
+
+    @Test("a peer without a key does not ask for one while it hears of a cluster to join")
+    func joinsWithoutKey() {
+        var bench = Bench(isEmpty: true)
+        bench.file.bootstrapConditions = BootstrapConditions(needsAllPeers: true, needsKey: true)
+        _ = bench.policy.observeForeignPeer(
+            NodeID(2), at: Bench.address(2), MembershipHeader(disk: 2, clusterID: 7), bench.node,
+            bench.now)
+        #expect(bench.runWithoutLeader(replyingDisks: [:]) == [])
+        #expect(bench.policy.bootstrapBlocker(bench.node, bench.file) == nil)
     }
 
     @Test(

@@ -44,6 +44,28 @@ struct ErrorTests {
     }
 
     @Test(
+        "a new peer across machines throws if it has no key, unless it is given an empty list",
+        arguments: [nil, []] as [[String]?])
+    func missingKey(keys: [String]?) async throws {
+        let trio = try Trio(count: 1)
+        // The only peer sends nothing, so nothing goes to this address for documentation.
+        let peer = try Peer(
+            cluster: "test", peers: [1: "192.0.2.1:7001"], id: 1,
+            dataDirectory: trio.cluster.directory.file("data"), listen: "127.0.0.1:0", keys: keys,
+            electionTimeout: .milliseconds(300))
+        let run = Task { try await peer.run() }
+        defer { run.cancel() }
+        if keys == nil {
+            #expect(
+                await reason { try await run.value }.contains("creates none without a signing key"))
+        } else {
+            #expect(await peer.statuses.contains(where: \.isLeader))
+            run.cancel()
+            try await run.value
+        }
+    }
+
+    @Test(
         "a peer warns if a reloaded cluster file mixes IPv4 and IPv6 addresses"
     )
     func reloadedAddresses() async throws {

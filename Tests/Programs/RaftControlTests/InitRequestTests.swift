@@ -86,6 +86,7 @@ struct InitRequestTests {
         let request = try initRequest("web db1 db2 db3 --port 7005")
         let file = try file(request.bootstrapFileText(for: NodeID(2)))
         #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
+        #expect(!file.bootstrapConditions.needsKey)
         #expect(
             request.nextCommands(ownID: NodeID(2)) == [
                 "raftctl invite web | ssh db1 raftctl join",

@@ -9,7 +9,7 @@ struct JoiningTests {
     /// that their disks are empty too.
     private func joining(among peers: [NodeID]) -> Scenario {
         var peer = Scenario(peers: peers, restoring: .empty)
-        peer.reconfigure(.bootstrap(false))
+        peer.reconfigure(.bootstrap(.never))
         peer.step(.clockAdvanced)
         for other in peers.dropFirst() { peer.receive(.probeReply(0, isEmpty: true), from: other) }
         return peer
@@ -45,16 +45,43 @@ struct JoiningTests {
     @Test("a peer with an empty disk bootstraps a cluster once bootstrapping is allowed again")
     func allowedAgain() {
         var peer = joining(among: [0, 1, 2])
-        peer.reconfigure(.bootstrap(true))
+        peer.reconfigure(.bootstrap(.majority))
         #expect(peer.waitForDeadline().observations == [.bootstrapped])
     }
 
-    @Test("a bootstrapping peer loses its voting rights when bootstrapping is disabled")
-    func forbiddenLater() {
+    @Test("a peer that needs all peers bootstraps with the last reply, and not with a majority")
+    func needsAllPeers() {
+        var peer = Scenario(peers: [0, 1, 2], restoring: .empty)
+        peer.reconfigure(.bootstrap(.allPeers))
+        for _ in 1...20 {
+            peer.waitForDeadline()
+            peer.receive(.probeReply(0, isEmpty: true), from: 1)
+        }
+        #expect(peer.node.awaitedPeers == [2])
+        #expect(
+            peer.receive(.probeReply(0, isEmpty: true), from: 2).observations == [.bootstrapped])
+    }
+
+    @Test("a peer that has fallen silent no longer counts as empty when bootstrapping is allowed")
+    func emptyReplyExpires() {
+        var peer = joining(among: [0, 1, 2])
+        for _ in 1...20 {
+            peer.waitForDeadline()
+            peer.receive(.probeReply(0, isEmpty: true), from: 1)
+        }
+        peer.reconfigure(.bootstrap(.allPeers))
+        peer.waitForDeadline()
+        #expect(peer.node.awaitedPeers == [2])
+    }
+
+    @Test(
+        "a bootstrapping peer loses its voting rights when its rule becomes stricter",
+        arguments: [BootstrapRule.never, .allPeers])
+    func forbiddenLater(rule: BootstrapRule) {
         var peer = Scenario.recovering()
         peer.receive(.probeReply(0, isEmpty: true), from: 1)
         #expect(peer.node.mayVote)
-        peer.reconfigure(.bootstrap(false))
+        peer.reconfigure(.bootstrap(rule))
         #expect(!peer.node.mayVote)
     }
 }

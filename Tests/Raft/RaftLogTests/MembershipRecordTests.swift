@@ -168,7 +168,7 @@ struct MembershipRecordTests {
     )
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
-        for change in [Reconfiguration.bootstrap(false), .quarantined(true), .storage(.damaged)] {
+        for change in [Reconfiguration.bootstrap(.never), .quarantined(true), .storage(.damaged)] {
             #expect(peer.reconfigure(change) == .nothing)
             #expect(peer.node.awaitsRecordSave)
         }

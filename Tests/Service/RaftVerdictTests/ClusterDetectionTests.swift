@@ -28,6 +28,48 @@ struct ClusterDetectionTests {
         }
     }
 
+    @Test("peers that create no cluster are said to lack a key, or the peers that are down")
+    func newCluster() throws {
+        func waiting(for blocker: BootstrapBlocker) -> (inout [StateReport]) -> Void {
+            { reports in
+                reports.changeAll {
+                    $0.wipeDisk()
+                    $0.mayBootstrap = true
+                    $0.bootstrapBlocker = blocker
+                }
+            }
+        }
+        let election = Question(findings: \.electionFindings)
+        try election.gives("keyNeeded 1,2,3", after: waiting(for: .missingKey))
+        try election.gives("allPeersNeeded 2,3", silent: [1], after: waiting(for: .silentPeers))
+        try election.gives("noLeader", after: waiting(for: .silentPeers))
+        try election.gives("noLeader") {
+            waiting(for: .missingKey)(&$0)
+            $0[0].term = Term(4)
+        }
+    }
+
+    @Test("peers that believe unsigned datagrams are named, unless they have no key on purpose")
+    func keys() throws {
+        func question(_ host: String, _ settings: String = "") throws -> Question {
+            let json = #"{"cluster":"a",\#(settings)"peers":[{"id":1,"address":"\#(host):1"}]}"#
+            let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "a.json")
+            return Question(findings: { $0.keyFindings(for: file) })
+        }
+        func addKeys(_ reports: inout [StateReport]) { reports.changeAll { $0.key = "0f0f0f0f" } }
+        let accepted = #""unsigned":"accepted","#
+        try question("db1").gives("noKey 1,2,3")
+        try question("db1").gives("noKey 1,3") { $0[1].isShortened = true }
+        try question("db1").gives("", after: addKeys)
+        try question("localhost").gives("")
+        try question("db1", accepted).gives("")
+        try question("db1", accepted).gives("acceptsUnsigned 1,2,3", after: addKeys)
+        try question("db1").gives("acceptsUnsigned 2") {
+            addKeys(&$0)
+            $0[1].acceptsUnsigned = true
+        }
+    }
+
     @Test("a recovery is called for only if all machines answer, and too few have their data")
     func missingDisks() throws {
         func loseVotes(_ reports: inout [StateReport]) {

@@ -118,8 +118,14 @@ class Cluster:
 
     def configure(self, ids=IDS, **settings):
         """Writes cluster.json with these peers."""
-        self.write("cluster.json", json.dumps(
-            {"cluster": self.name, **self.settings, **settings, "peers": [self.entry(one) for one in ids]}))
+        self.write("cluster.json", self.file(ids, **settings))
+
+    def file(self, ids, **settings):
+        """The text of a cluster file. Peers on several hosts go without a key on purpose, unless they are given one."""
+        settings = self.settings | settings
+        if self.network and "keyFile" not in settings:
+            settings = {"unsigned": "accepted"} | settings
+        return json.dumps({"cluster": self.name, **settings, "peers": [self.entry(one) for one in ids]})
 
     def entry(self, id):
         """A peer's entry in cluster.json."""

@@ -204,8 +204,7 @@ def follow_a_link(programs, network):
                              stdout=subprocess.PIPE)
         server.stdout.readline()
         for ids in ([1, 2], [1]):
-            stage.write(f"{len(ids)}/cluster.json", json.dumps(
-                {"cluster": stage.name, "peers": [stage.entry(id) for id in ids]}))
+            stage.write(f"{len(ids)}/cluster.json", stage.file(ids))
             os.symlink(f"{len(ids)}/cluster.json", stage.path("link"))
             os.replace(stage.path("link"), stage.path("cluster.json"))
             stage.ids = ids

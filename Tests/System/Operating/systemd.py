@@ -303,7 +303,7 @@ def comes_up_late(obstacle, *remedy):
 
 def waits_for_its_address():
     """On a machine that boots, the network may come up later than the unit."""
-    configure("10.0.9.1")
+    configure("10.0.9.1", unsigned="accepted")
     comes_up_late("an address that is not there",
                   lambda: call("ip", "address", "add", "10.0.9.1/32", "dev", "lo"))
     call("ip", "address", "del", "10.0.9.1/32", "dev", "lo")

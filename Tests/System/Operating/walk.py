@@ -358,6 +358,9 @@ def serves_once(walk):
 
 def write_the_files(walk):
     walk.first.type("systemctl stop nginx")
+    walk.type(walk.first, BY_HAND, "keygen")
+    for host in walk.hosts[1:]:
+        host.enter("install", "-m640", "-graft", "/dev/stdin", KEYS, given=walk.first.read(KEYS))
     walk.put_file(electionTimeoutMilliseconds=[700, 1400])
     for host in walk.hosts:
         host.write("/usr/local/bin/scheduler", '#!/bin/sh\nexec python3 -m http.server -b 0.0.0.0 "$2"\n', 0o755)
@@ -376,12 +379,18 @@ def the_command_ends_with_a_frozen_peer(walk):
     serves_once(walk)
 
 
+def switch_keys_off(walk):
+    walk.put_file(unsigned="accepted")
+    walk.restart_in_turn()
+    walk.put_file(keyFile=None, unsigned=None)
+    walk.restart_in_turn()
+    check("have no signing key" in walk.first.type("raftctl --timeout 30s check"), "check passes with a warning")
+
+
 def switch_keys_on_and_upgrade(walk):
-    walk.type(walk.first, "Switch signing keys on", "keygen")
-    for host in walk.hosts[1:]:
-        host.enter("install", "-m640", "-graft", "/dev/stdin", KEYS, given=walk.first.read(KEYS))
     walk.put_file(bootstrap=False, keyFile="web.key", unsigned="accepted")
     walk.restart_in_turn()
+    check("accept unsigned messages too" in walk.first.type("raftctl --timeout 30s check"), "check warns")
     check(len(walk.keys()) == 1 and None not in walk.keys(), "all sign with the key")
     walk.put_file(unsigned="refused")
     walk.restart_in_turn("Upgrade raft")
@@ -420,7 +429,7 @@ STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, anot
          three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
          deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, replace_a_disk,
          two_are_down, both_are_back, the_plain_service, write_the_files, the_command_ends_with_a_frozen_peer,
-         switch_keys_on_and_upgrade, upgrade_beside_the_old_package, move_and_prefer_a_peer]
+         switch_keys_off, switch_keys_on_and_upgrade, upgrade_beside_the_old_package, move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))

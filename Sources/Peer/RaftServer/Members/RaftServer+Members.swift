@@ -1,5 +1,5 @@
 internal import RaftAuthentication
-internal import Raft
+package import Raft
 internal import RaftWire
 
 /// The progress of saving the membership record, which is stored in a file of its own.
@@ -32,6 +32,11 @@ extension RaftServer {
         var advertised = digest
         advertised.membershipHeader = node.membershipHeader
         return advertised
+    }
+
+    /// Returns whether this peer has found no cluster to join, and lacks the key to create one.
+    package func isWaitingForKey(at now: Instant) -> Bool {
+        node.clusterAppearsNew && membersPolicy.isWaitingForKey(node, settings.file, at: now)
     }
 
     /// Collects the server state that the membership policy needs for a decision.

@@ -126,6 +126,7 @@ extension RaftServer {
             change.file = nil
             if !change.restartKeys.contains("peers") { change.restartKeys.append("peers") }
             settings.mayBootstrap = file.mayBootstrap
+            settings.bootstrapConditions = file.bootstrapConditions
         case .refused(let reason, let keepsNoMember):
             if keepsNoMember {
                 let unknown = file.peers.filter { !peers.ids.contains($0.id) && $0.id != node.id }

@@ -8,6 +8,7 @@ extension LogLine {
             switch event {
             case .changeBlocked(let reason): .membershipChangeWaiting(reason)
             case .awaitsCluster: .waitingToJoinCluster
+            case .awaitsKey: .waitingForKey
             case .awaitsManualRecovery: .waitingForManualRecovery
             case .foreignPeerHeard(let peer): .foreignPeerDetected(peer)
             case .otherCluster(let peer, let yields): .clusterIDMismatch(peer, yields: yields)
@@ -113,6 +114,14 @@ extension LogLine {
             .warning, "clusterAwaited", [],
             "waits to join a cluster, and creates none, because bootstrap is false; "
                 + "start a member, or if no peer has data, set it to true for one start")
+    }
+
+    static var waitingForKey: LogLine {
+        LogLine(
+            .error, "keyAwaited", [],
+            "has found no cluster to join, and creates none without a signing key; give every peer "
+                + "the same key from raftctl keygen, or set \"unsigned\": \"accepted\" if you "
+                + "trust every user and machine that can reach the peers")
     }
 
     static var waitingForManualRecovery: LogLine {

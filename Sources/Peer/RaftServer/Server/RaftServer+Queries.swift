@@ -293,6 +293,8 @@ extension RaftServer {
         report.peersWithOtherClusterID = membersPolicy.peersOfOtherClusters(node, at: now)
         report.foreignPeer = membersPolicy.foreignPeers(node, at: now).first
         report.mayBootstrap = settings.mayBootstrap
+        report.bootstrapBlocker = membersPolicy.bootstrapBlocker(node, settings.file)
+        report.acceptsUnsigned = authentication.acceptsUnsigned
         report.isDrained = node.isDrained
         report.isPaused = isPaused
         report.catchUp = node.catchUp
@@ -365,6 +367,7 @@ extension StateReport {
         { $0.command = nil },
         {
             $0.key = nil
+            $0.acceptsUnsigned = false
             $0.catchUp = nil
             $0.foreignPeer = nil
         },
@@ -377,6 +380,7 @@ extension StateReport {
         },
         {
             $0.mayBootstrap = true
+            $0.bootstrapBlocker = nil
             $0.isChangingMembers = false
             $0.reloadError = nil
         },

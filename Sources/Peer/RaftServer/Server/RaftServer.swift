@@ -132,7 +132,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         }
         peers.restoreAddresses(from: settings)
         addressBookSave = AddressBookSaveState(settings)
-        membersPolicy = MembersPolicy(for: node, at: now)
+        membersPolicy = MembersPolicy(for: node, hasKeys: settings.keys != nil, at: now)
         recordExchange = MembershipRecordExchange(at: now)
         wallClock = WallClockReading(date: .zero, readTime: now)
         outages = OutageHistory(of: settings.id, restoring: settings.history, at: now)

@@ -23,6 +23,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// operator.
     package var mayBootstrap = true
 
+    package var bootstrapConditions = BootstrapConditions()
+
     /// Whether the peer was drained, and so must not lead, according to its saved state.
     package var isDrained: Bool
     /// Whether the operator has paused the management of the service with `raftctl pause`.
@@ -153,13 +155,14 @@ package struct ServerSettings: Hashable, Sendable {
         get {
             ClusterFile(
                 peers: peers, failover: timing.failover, isPreempting: isPreempting,
-                mayBootstrap: mayBootstrap)
+                mayBootstrap: mayBootstrap, bootstrapConditions: bootstrapConditions)
         }
         set {
             peers = newValue.peers
             isPreempting = newValue.isPreempting
             timing.failover = newValue.failover
             mayBootstrap = newValue.mayBootstrap
+            bootstrapConditions = newValue.bootstrapConditions
         }
     }
 

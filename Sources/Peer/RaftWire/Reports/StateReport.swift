@@ -190,6 +190,9 @@ package struct StateReport: Hashable, Sendable {
     /// recover a cluster without an operator.
     package var mayBootstrap = true
 
+    /// What keeps this peer from creating a cluster, although it has heard of none.
+    package var bootstrapBlocker: BootstrapBlocker?
+
     /// The digest of the peer's cluster file.
     ///
     /// It is `nil` if the peer runs an earlier release that sends none.
@@ -199,6 +202,9 @@ package struct StateReport: Hashable, Sendable {
     ///
     /// It is `nil` if the cluster has no keys.
     package var key: String?
+
+    /// Whether the peer has keys, but accepts unsigned datagrams too.
+    package var acceptsUnsigned = false
 
     /// Whether the cluster has removed this peer, or has given its id to another machine.
     package var isRemoved = false
@@ -354,6 +360,9 @@ extension StateReport: ReplyBody {
         peersWithOtherClusterID = try fields.numbers("otherHistory")
         foreignPeer = try fields.foreignPeer()
         mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
+        bootstrapBlocker = try fields.textIfPresent("bootstrapBlocker")
+            .flatMap(BootstrapBlocker.init)
+        acceptsUnsigned = try fields.flagIfPresent("acceptsUnsigned")
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
@@ -398,8 +407,10 @@ extension StateReport: ReplyBody {
         fields.write(numbers: peersWithOtherClusterID, "otherHistory")
         try fields.writeIfPresent(foreignPeer)
         if !mayBootstrap { fields.write(false, "bootstrap") }
+        fields.writeIfPresent(bootstrapBlocker?.rawValue, "bootstrapBlocker")
         try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")
+        fields.writeIfSet(acceptsUnsigned, "acceptsUnsigned")
         fields.writeIfSet(isDrained, "drained")
         fields.writeIfSet(isRemoved, "removed")
         fields.writeIfSet(isPaused, "paused")

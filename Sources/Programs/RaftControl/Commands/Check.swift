@@ -90,6 +90,7 @@ extension CommandContext {
             among: view.peers.indices.filter { view.peers[$0].report != nil },
             timeout: max(timeout, .seconds(1)))
         extraFindings += losing.map { Finding(.narrowPath, [view.peers[$0].id]) }
+        extraFindings += view.keyFindings(for: file)
         let verdict = Verdict(
             view, adding: extraFindings + view.slowRoundTripFindings(roundTrips, file.timing))
         for finding in verdict.findings {

@@ -63,6 +63,11 @@ extension Raftctl {
               has another cluster id.
             bootstrap
               False if the peer's cluster file says so, and otherwise missing.
+            bootstrapBlocker
+              What keeps a peer that has heard of no cluster from creating one: missingKey, or
+              silentPeers until every peer has answered.
+            acceptsUnsigned
+              True if the peer has keys but accepts unsigned datagrams too, and otherwise missing.
             drained, paused, diskFull, diskHung
               True if the condition applies, and otherwise missing.
             hookFailed

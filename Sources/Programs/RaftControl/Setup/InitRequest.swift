@@ -58,10 +58,12 @@ struct InitRequest {
     /// of one.
     ///
     /// This file is never written to `/etc/raft`. It keeps the short default election timeout,
-    /// because the peer has no other peers to wait for.
+    /// because the peer has no other peers to wait for. It needs no key, because the peer listens
+    /// only on the loopback interface.
     func bootstrapFileText(for id: NodeID) -> String {
         let address = "\(machines[Int(id.number) - 1])".quoted
-        return #"{ "cluster": "\#(name)", "peers": [{ "id": \#(id), "address": \#(address) }] }"#
+        let peer = #"{ "id": \#(id), "address": \#(address) }"#
+        return #"{ "cluster": "\#(name)", "unsigned": "accepted", "peers": [\#(peer)] }"#
     }
 
     /// Returns a sentence that tells the operator when the service will move to the preferred

@@ -80,7 +80,8 @@ extension MembershipChangeOperator {
     /// Reboots all machines, some of them without their data volumes, and later mounts those
     /// volumes again.
     ///
-    /// The machines that keep their volumes may have missed the last log entries.
+    /// The machines that keep their volumes may have missed the last log entries. If a new cluster
+    /// needs all peers, those machines may also be out of reach.
     mutating func rebootWithMissingVolumes() {
         let all = shuffled(members)
         let unmounted = Array(all.prefix(1 + generator.number(below: all.count - 1)))
@@ -95,7 +96,8 @@ extension MembershipChangeOperator {
             cluster.removedDisks.append(cluster.peers[index].disk)
             cluster.replaceDisk(of: index)
         }
-        for index in all {
+        let hidesData = targetFile.bootstrapNeedsAllPeers && generator.oneIn(2)
+        for index in hidesData ? hide(Array(all.dropFirst(unmounted.count)), among: all) : all {
             scheduleAction(afterMilliseconds: 0...200) { $0.cluster.startDaemon(index) }
         }
         runCluster(forMilliseconds: 500...3_000)

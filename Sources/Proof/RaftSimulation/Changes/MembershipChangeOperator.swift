@@ -166,17 +166,6 @@ struct MembershipChangeOperator: Sendable {
 
     // MARK: Changes
 
-    /// Waits until the new cluster has saved its first membership record.
-    ///
-    /// In a third of the runs, the operator then sets `"bootstrap": false` in the cluster file.
-    mutating func bootstrapCluster() {
-        involvedMachines = members
-        healAndSettle()
-        guard generator.oneIn(3) else { return }
-        cluster.file.mayBootstrap = false
-        healAndSettle()
-    }
-
     mutating func makeRandomChange() {
         let kinds = MembershipChangeKind.allCases.filter {
             $0.selectionRule.members <= targetFile.hosts.count

@@ -39,6 +39,25 @@ extension SimulationChecker {
 
     // MARK: Bootstrap
 
+    /// Checks that a machine whose file demands all peers begins a bootstrap only if each of them
+    /// can have told it of an empty disk.
+    mutating func checkPeersOfBootstrap(
+        _ step: NodeStep, of index: Int, _ peers: SimulatedPeers, _ addresses: SimulatedAddresses
+    ) -> [String] {
+        guard step.old.durable.isEmpty else { return [] }
+        for other in machines.indices { machines[other].emptyMachines.insert(index) }
+        let file = peers[index].file
+        guard step.new.isBootstrapping, !step.old.isBootstrapping, file.bootstrapNeedsAllPeers,
+            file == peers[index].fileAtStart
+        else { return [] }
+        let missing = file.ids.first { id in
+            addresses.machineIndex(ofPeer: id, in: file).map(machines[index].emptyMachines.contains)
+                != true
+        }
+        return missing.map { ["it bootstraps a cluster without peer \($0), which may have one"] }
+            ?? []
+    }
+
     /// Records that a machine is taking part in a bootstrap, and assigns the machine to a cluster.
     ///
     /// A machine takes part when it enters its first term without a membership record. If a

@@ -91,6 +91,9 @@ struct TrackedDaemon: Sendable {
     /// done nothing wrong.
     var bootstrapViolation: String?
 
+    /// The machines that have run with an empty disk since this process started.
+    var emptyMachines: Set<Int> = []
+
     /// The time at which the process started.
     var startTime = TrueTime.zero
 

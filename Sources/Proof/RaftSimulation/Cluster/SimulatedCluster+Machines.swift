@@ -77,7 +77,7 @@ extension SimulatedCluster {
         let reloaded = ClusterFile(
             peers: file.peers, failover: file.timing.failover,
             isPreempting: settings.preempts,
-            mayBootstrap: file.mayBootstrap)
+            mayBootstrap: file.mayBootstrap, bootstrapConditions: file.bootstrapConditions)
         handle(.configurationRead(ConfigurationChange(file: reloaded)), at: index)
     }
 
@@ -106,6 +106,7 @@ extension SimulatedCluster {
             isPreempting: settings.preempts, isDrained: disk.isDrained, keys: keys)
         server.peers = file.peers
         server.mayBootstrap = file.mayBootstrap
+        server.bootstrapConditions = file.bootstrapConditions
         server.disk = disk.id
         server.record = disk.record
         server.isPaused = disk.isPaused

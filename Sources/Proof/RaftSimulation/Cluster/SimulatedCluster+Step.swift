@@ -154,6 +154,8 @@ extension SimulatedCluster {
                 checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),
                 by: index)
         }
+        reportViolations(
+            checker.checkPeersOfBootstrap(step, of: index, peers, network.addresses), by: index)
         guard step.new.durable.term > step.old.durable.term else { return }
         if step.old.durable.term == .zero, checker.machines[index].clusterID == nil {
             checker.recordBootstrapAttempt(of: index, step.new, peers, network.addresses, at: now)

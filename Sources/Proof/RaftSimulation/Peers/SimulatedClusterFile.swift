@@ -13,6 +13,9 @@ struct SimulatedClusterFile: Hashable, Sendable {
 
     var mayBootstrap = true
 
+    /// Whether a new cluster needs all peers, as it does for a real file without `bootstrap`.
+    var bootstrapNeedsAllPeers = false
+
     /// The timing, which a daemon reads only when it starts.
     var timing = Timing()
 
@@ -35,6 +38,10 @@ struct SimulatedClusterFile: Hashable, Sendable {
     }
 
     var ids: [Int] { hosts.keys.sorted() }
+
+    var bootstrapConditions: BootstrapConditions {
+        BootstrapConditions(needsAllPeers: bootstrapNeedsAllPeers)
+    }
 
     var peers: [ClusterFile.Peer] { ids.map(peer) }
 
@@ -83,5 +90,6 @@ extension SimulatedClusterFile: CustomStringConvertible {
             + (timeout == Timing().electionTimeout.lowerBound
                 ? "" : "; an election timeout from \(timeout.milliseconds) ms on")
             + (mayBootstrap ? "" : "; no bootstrap")
+            + (mayBootstrap && bootstrapNeedsAllPeers ? "; a bootstrap needs all peers" : "")
     }
 }

@@ -198,6 +198,7 @@ extension Settings {
         // depends more on the membership record.
         if generator.oneIn(6) { settings.storeClients = 0 }
         settings.turnOffFastFailover(oneIn: 8)
+        settings.bootstrapNeedsAllPeers = generator.oneIn(2)
         return settings
     }
 

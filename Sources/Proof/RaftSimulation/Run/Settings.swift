@@ -154,6 +154,9 @@ package struct Settings: Hashable, Sendable {
     /// `SimulatedCluster.pendingPackets`.
     var changesMachines = false
 
+    /// Whether a new cluster needs all of its peers, instead of a majority.
+    var bootstrapNeedsAllPeers = false
+
     /// The number of peers that join the cluster later, when a scripted test adds them.
     ///
     /// These are the last peers. Until then, they stay stopped and are missing from the other
@@ -208,6 +211,7 @@ package struct Settings: Hashable, Sendable {
     func clusterFile(of index: Int?) -> SimulatedClusterFile {
         var file = SimulatedClusterFile(ids: 1...peers)
         file.usesNames = usesNames
+        file.bootstrapNeedsAllPeers = bootstrapNeedsAllPeers
         file.keys = hasKeys ? .required : .none
         file.timing = index.map(timing(of:)) ?? timing
         for index in 0..<peers where priority(of: index) != Membership.defaultPriority {

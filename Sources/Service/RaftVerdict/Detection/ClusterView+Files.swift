@@ -1,6 +1,7 @@
 internal import Raft
-internal import RaftClient
-internal import RaftConfiguration
+internal import RaftAuthentication
+package import RaftClient
+package import RaftConfiguration
 internal import RaftWire
 
 // Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`),
@@ -10,6 +11,18 @@ extension ClusterView {
     var clusterFileFindings: [Finding] {
         fileMismatchFindings
             + mixedBootstrapFindings + sharedHostFindings + serviceMismatchFindings
+    }
+
+    /// Returns the findings about peers that believe unsigned datagrams.
+    ///
+    /// Only the reports show who has a key, because a peer may get its key from `--key-file`.
+    package func keyFindings(for file: ClusterConfiguration) -> [Finding] {
+        let accepting = makeFindings(.acceptsUnsigned) {
+            $0.key != nil && ($0.acceptsUnsigned || file.unsigned == .accepted)
+        }
+        guard file.bootstrapConditions.needsKey else { return accepting }
+        return accepting
+            + makeFindings(.noKey) { $0.key == nil && !$0.isShortened && !$0.hasEmptyDisk }
     }
 
     /// The finding about peers that would run a different service than the leader.

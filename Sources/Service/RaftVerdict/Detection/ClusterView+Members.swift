@@ -31,18 +31,30 @@ extension ClusterView {
     /// A finding that no leader can be elected until the operator intervenes, or `nil`.
     ///
     /// This happens when too many peers have empty disks, and `"bootstrap": false` forbids them to
-    /// create or recover a cluster on their own.
+    /// create or recover a cluster on their own, or a condition for a new cluster is not met.
     private var electionBlocker: Finding? {
         let empty = ids(where: \.isWaitingToJoin)
         if !empty.isEmpty, reports.allSatisfy(\.hasEmptyDisk) {
             return Finding(.nothingToJoin, empty)
         }
+        if let found = bootstrapFinding { return found }
         guard newestMembershipReport != nil, empty.isEmpty,
             !reports.contains(where: \.isLeader), listedIDs.allSatisfy({ report(of: $0) != nil }),
             reports.count(where: { $0.mayVote == true }) < quorum,
             reports.contains(where: { !$0.mayBootstrap })
         else { return nil }
         return Finding(.disksMissing)
+    }
+
+    /// A finding that says what the peers need in order to create a cluster, if none of them has
+    /// one.
+    private var bootstrapFinding: Finding? {
+        guard reports.allSatisfy(\.hasEmptyDisk) else { return nil }
+        let withoutKey = ids { $0.bootstrapBlocker == .missingKey }
+        guard withoutKey.isEmpty else { return Finding(.keyNeeded, withoutKey) }
+        // If all peers run but do not hear each other, the findings about the network say why.
+        let waiting = ids { $0.bootstrapBlocker == .silentPeers }
+        return waiting.isEmpty || absentMembers.isEmpty ? nil : Finding(.allPeersNeeded, waiting)
     }
 
     /// The findings about the membership, such as a second cluster with the same name or a

@@ -35,6 +35,32 @@ extension Finding.Code {
             remedy: "start a member, or if all disks are new, set it to true for one start")
     }
 
+    /// All peers that replied have empty disks, and may not create a cluster without a signing key.
+    package static let keyNeeded = Finding.Code(
+        "keyNeeded", .outage
+    ) {
+        Sentence(
+            "no peer that answers has a cluster to join, and \($0.names) create\($0.s) none without a signing key",
+            remedy: """
+                if the cluster is new, give every peer the same "keyFile" from \
+                \(mention: "keygen"), or \(Wording.acceptUnsigned) if you trust every user and \
+                machine that can reach them, and restart the peers
+                """)
+    }
+
+    /// All peers that replied have empty disks, and wait for the others, which may have a cluster.
+    package static let allPeersNeeded = Finding.Code(
+        "allPeersNeeded", .outage
+    ) {
+        let absent = $0.view.machines.namesJoinedByAnd($0.view.absentMembers)
+        return Sentence(
+            "no peer that answers has a cluster to join, and a new cluster needs all of its peers",
+            remedy: """
+                start \(absent); or, only if no machine has data of this cluster, set \
+                "bootstrap": true and reload, and remove it when the cluster runs
+                """)
+    }
+
     /// Too few members still have their data, and `"bootstrap": false` forbids an automatic
     /// recovery.
     package static let disksMissing = Finding.Code(
@@ -68,8 +94,8 @@ extension Finding.Code {
 
     /// The codes that explain why the cluster has no agreed leader.
     static let electionFailures: [Finding.Code] = [
-        .twoLeaders, .termsExhausted, .nothingToJoin, .disksMissing, .noEligiblePeer, .noMajority,
-        .noLeader,
+        .twoLeaders, .termsExhausted, .nothingToJoin, .keyNeeded, .allPeersNeeded, .disksMissing,
+        .noEligiblePeer, .noMajority, .noLeader,
     ]
 }
 

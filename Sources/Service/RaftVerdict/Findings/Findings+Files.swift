@@ -10,11 +10,34 @@ extension Finding.Code {
         "badFile", .fault
     ) { Sentence(includingRemedy: $0.detail) }
 
-    /// The cluster file's `unsigned` setting has no effect, because there is no key file and so
+    /// The cluster file says that unsigned datagrams are refused, but there is no key file and so
     /// no datagram is signed.
     package static let unsignedWithoutKeys = Finding.Code(
         "unsignedWithoutKeys", .advice
     ) { Sentence(includingRemedy: $0.detail) }
+
+    /// A cluster across machines runs without a signing key, and its file does not accept that.
+    package static let noKey = Finding.Code(
+        "noKey", .warning
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) no signing key, so any user there can change the store and move the service",
+            remedy: """
+                add a key from \(mention: "keygen") as in "Switch signing keys on" in the manual, \
+                or set \(Wording.acceptUnsigned) if you trust every user and machine
+                """)
+    }
+
+    /// A peer has a key, which protects nothing while it also accepts unsigned datagrams.
+    package static let acceptsUnsigned = Finding.Code(
+        "acceptsUnsigned", .warning
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) a signing key, but accept\($0.s) unsigned messages too",
+            remedy:
+                "once all peers have the key, remove \(Wording.acceptUnsigned) everywhere, and restart them"
+        )
+    }
 
     /// A peer has rejected a reload of its cluster file.
     package static let reloadRefused = Finding.Code(

@@ -98,8 +98,8 @@ extension Finding.Code {
         "noVote", .warning,
         causes: [
             .onSamePeers(
-                .diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin,
-                .removed)
+                .diskReadOnly, .diskUnwritable, .nothingToJoin, .keyNeeded, .allPeersNeeded,
+                .clusterExists, .waitsToJoin, .removed)
         ], label: .condition("no vote yet")
     ) {
         let cause = "\($0.names) may not vote yet"
@@ -146,7 +146,9 @@ extension Wording {
     /// cannot tell whether the cluster is new.
     fileprivate var waitForReplies: Remedy {
         let awaited = peers.first.flatMap(view.report(of:))?.awaitedPeers ?? []
-        let mayBeNew = view.reports.allSatisfy { $0.hasEmptyDisk && $0.mayBootstrap }
+        let mayBeNew = view.reports.allSatisfy {
+            $0.hasEmptyDisk && $0.mayBootstrap && $0.bootstrapBlocker == nil
+        }
         guard mayBeNew, view.members.count - awaited.count < view.quorum,
             view.quorum < view.members.count
         else { return "wait for \(detail)" }

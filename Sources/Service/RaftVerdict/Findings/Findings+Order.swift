@@ -4,7 +4,8 @@ extension Finding.Code: CaseIterable {
     /// Of two findings with the same severity, the one whose code comes first is reported first.
     package static let allCases: [Finding.Code] = [
         // Outages
-        .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin, .disksMissing,
+        .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin, .keyNeeded,
+        .allPeersNeeded, .disksMissing,
         .noEligiblePeer, .noMajority, .noLeader, .gateLost, .leaderLacksCommand, .serviceFails,
         .leaderWarming, .serviceNotRunning, .strayAddress, .stillStopping,
         // Faults
@@ -22,6 +23,7 @@ extension Finding.Code: CaseIterable {
         .systemdSilent, .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart,
         .failedBefore, .failedAsLeader, .mayNotStart, .hookFailed, .unchecked, .interrupted,
         .successorsDrained, .drained, .noSpare, .storeFilling, .sharedHost,
+        .noKey, .acceptsUnsigned,
         // Advice
         .failbackDue, .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys,
         .mayEscape, .unsignedWithoutKeys, .evenNumber, .singlePeer,

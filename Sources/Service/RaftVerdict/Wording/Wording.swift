@@ -65,6 +65,7 @@ struct Wording {
     let verdict: Verdict
 
     static let noBootstrap = "\"bootstrap\": false"
+    static let acceptUnsigned = "\"unsigned\": \"accepted\""
 
     var view: ClusterView { verdict.view }
     var peers: [NodeID] { finding.peers }

@@ -221,6 +221,23 @@ extension StoryTests {
         expectWrites()
     }
 
+    @Test(
+        "if a new cluster needs all peers, two wiped peers wait for the third, and get its data back"
+    )
+    func wipedMajorityWaits() throws {
+        try begin(three)
+        for machine in world.machines { machine.file.bootstrapNeedsAllPeers = true }
+        world.crash(world[1])
+        for id in 2...3 { world.wipe(world[id]) }
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(10))
+        #expect(world[2].directory.state.isEmpty)
+        #expect(world[3].directory.state.isEmpty)
+        world.start(world[1])
+        try settle(on: three)
+        #expect(world[2].record?.ancestors.count == 1)
+    }
+
     @Test("with bootstrap disabled, a cluster of two that loses a disk waits for a recover request")
     func lostDiskWithoutBootstrap() throws {
         let two = file(1...2)
