@@ -196,7 +196,8 @@ extension DaemonOptions {
         guardOptions.check.map {
             PeerProcesses(
                 check: $0, user: ProcessID.isRoot ? "root" : Environment.inherited["USER"] ?? "",
-                daemon: ThisProcess.commandLine, guard: [GuardProcess.name] + guardOptions.arguments)
+                daemon: ThisProcess.commandLine, guard: [GuardProcess.name] + guardOptions.arguments
+            )
         }
     }
 
