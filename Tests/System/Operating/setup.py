@@ -177,7 +177,7 @@ def an_unsafe_unit_is_refused_and_fails_the_check(setup):
         refuses(host, "raftctl update risk --unit risky", refusal)
     install("ExecStart=sleep 1d")
     host.type("raftctl update risk --unit risky && systemctl restart raftd@risk && raftctl wait --ready")
-    for settings, _, finding in dangers:
+    for settings, _, finding in (dangers[0], dangers[2]):
         install(settings)
         wait(lambda finding=finding: finding in host.enter("raftctl", "check").stdout, f"check says: {finding}", 30)
         host.type("raftctl check", status=1)
@@ -185,6 +185,10 @@ def an_unsafe_unit_is_refused_and_fails_the_check(setup):
         host.type("raftctl update risk --unit risky && raftctl wait --ready")
         install("ExecStart=sleep 1d")
         wait(lambda: host.enter("raftctl", "check").returncode == 0, "check passes again", 30)
+    install(dangers[1][0])
+    for options, status in ("--cleanup true", 0), ("--without cleanup", 1):
+        host.type(f"raftctl update risk {options} && systemctl restart raftd@risk && raftctl wait --ready")
+        wait(lambda status=status: host.enter("raftctl", "check").returncode == status, f"check: {status}", 30)
     host.type(f"raftctl leave risk --undo && systemctl stop risky && rm -r {path} /var/lib/raft/risk*")
 
 
