@@ -96,10 +96,14 @@ package struct ClientTransport: ~Copyable {
     ///
     /// If the peer's host name is still being resolved, the request is sent once the address is
     /// known.
-    package mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
+    package mutating func send(_ request: PeerQuery.Request, wantsCheckOutput: Bool = false)
+        throws(SystemError)
+    {
         let index = request.peerIndex
         let sequence = request.sequence
-        var bytes = encode(request.query, sequence, in: request.bytes)
+        let wantsCheckOutput = wantsCheckOutput && [.state, .lease, .paths].contains(request.query)
+        var bytes = encode(
+            request.query, sequence, in: request.bytes, wantsCheckOutput: wantsCheckOutput)
         if request.query.changesReceiver {
             let receiver =
                 controlRequests[index]?.sequence == sequence
@@ -133,9 +137,14 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    private func encode(_ query: Query, _ sequence: UInt64, in length: Int) -> [UInt8] {
+    private func encode(
+        _ query: Query, _ sequence: UInt64, in length: Int, wantsCheckOutput: Bool = false
+    ) -> [UInt8] {
         let datagram = RaftWire.Datagram.query(query, sequence: sequence)
-        guard let bytes = try? codec.encode(datagram, maximumBytes: length) else {
+        guard
+            let bytes = try? codec.encode(
+                datagram, maximumBytes: length, wantsCheckOutput: wantsCheckOutput)
+        else {
             preconditionFailure("every request fits a datagram")
         }
         return bytes
@@ -245,7 +254,9 @@ extension ClientTransport {
         for index in peerAddresses.indices(of: source) + former {
             switch requests.receive(datagram.bytes, from: index) {
             case .accepted: handleReply(datagram.bytes, from: index, at: source)
-            case .challenged(let bytes): _ = send(bytes, at: source)
+            case .challenged(let bytes):
+                _ = send(bytes, at: source)
+                events.append(.challenged(index))
             case .unsigned: events.append(.unsigned(index))
             case .dropped: break
             }

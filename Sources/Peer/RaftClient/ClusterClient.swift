@@ -28,6 +28,9 @@ package final class ClusterClient {
 
     package var isSigning: Bool { keys != nil }
 
+    /// Whether reports may have the output of a health check, which can hold a secret.
+    package var wantsCheckOutput = true
+
     package var transport: ClientTransport
 
     private let book: AddressBook
@@ -112,11 +115,14 @@ package final class ClusterClient {
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
         for index in queries.indices {
-            for request in queries[index].takeDueRequests(at: .now) { try transport.send(request) }
+            for request in queries[index].takeDueRequests(at: .now) {
+                try transport.send(request, wantsCheckOutput: wantsCheckOutput && isSigning)
+            }
         }
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receiveEvents(
-            until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
+            until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output
+        ).map { wantsCheckOutput ? $0 : $0.withoutCheckOutput }
         let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
         for index in queries.indices {
             for event in events { queries[index].handle(event, at: .now) }

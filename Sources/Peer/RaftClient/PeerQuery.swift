@@ -102,6 +102,17 @@ package struct PeerQuery: Sendable {
         case unreachable(UnreachableReason, Int)
         /// The peer sent an unsigned reply, although the client requires signatures.
         case unsigned(Int)
+        /// The peer sent a challenge, and the latest request has been sent again.
+        case challenged(Int)
+
+        /// The event without anything that a health check has printed.
+        var withoutCheckOutput: Self {
+            guard case .reply(.state(var report), let index, let sequence) = self else {
+                return self
+            }
+            report.command?.removeCheckOutput()
+            return .reply(.state(report), from: index, sequence: sequence)
+        }
     }
 
     /// The progress of the query for each peer, in the order of the client's configuration.
@@ -161,6 +172,9 @@ package struct PeerQuery: Sendable {
             // reported only if nothing else is known about the peer.
             guard targets[index].replies.isEmpty else { return }
             targets[index].unreachable = targets[index].unreachable ?? .unsigned
+        case .challenged(let index):
+            // `raftctl check` times this query, and must not take two round trips for one.
+            if targets[index].query == .paths { targets[index].firstSendTime = now }
         }
     }
 

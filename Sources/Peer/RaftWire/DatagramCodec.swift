@@ -74,14 +74,15 @@ package struct DatagramCodec: Hashable, Sendable {
     ///   - datagram: The datagram to encode.
     ///   - maximumBytes: The maximum size. For a reply, pass the length of the query. A query is
     ///     padded to this length, or by default to the usual length for its RPC.
+    ///   - wantsCheckOutput: Whether a client will answer a challenge to get a health check's output.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if the datagram does not fit, or
     ///   ``WireError/malformed(field:)`` if it contains a number above ``Limits/maximumNumber``.
     ///   Such a datagram must not be sent.
     package func encode(
-        _ datagram: Datagram, maximumBytes: Int = .max
+        _ datagram: Datagram, maximumBytes: Int = .max, wantsCheckOutput: Bool = false
     ) throws(WireError) -> [UInt8] {
-        var bytes = try self.bytes(of: datagram)
+        var bytes = try self.bytes(of: datagram, wantsCheckOutput: wantsCheckOutput)
         guard bytes.count <= min(maximumBytes, datagramBytes) else {
             throw .tooLong(bytes: bytes.count)
         }

@@ -78,6 +78,11 @@ package enum GuardReport: Hashable, Sendable {
     /// This report precedes `checked`, and also comes in a grace period.
     case checkFailed(startedAt: Instant)
 
+    /// A health check has failed while a pass is awaited, and no `checked` will say so.
+    ///
+    /// It was an extra check, or ran in the grace period. No decision depends on this report.
+    case checkIgnored(TaskFailure, graceEnd: Instant, output: String = "")
+
     /// A health check that began at this time has passed, so the service worked then.
     ///
     /// This report comes for every pass. For the first one in a row, `checked` follows it.
@@ -115,6 +120,8 @@ extension GuardReport: GuardMessage {
         case .suspended(let process): "stopped \(process.map { "\($0)" } ?? "none")"
         case .checkFailed(let start): "check-failed \(start.microseconds)"
         case .checkPassed(let start): "check-passed \(start.microseconds)"
+        case .checkIgnored(let failure, let graceEnd, let output):
+            "check-ignored \(encodedWord(failure)) \(graceEnd.microseconds) \(encodedWord(output))"
         case .checked(.passing): "passing"
         case .checked(.failing(let count, let failure, let output)):
             "failing \(count) \(encodedWord(failure)) \(encodedWord(output))"
@@ -174,6 +181,11 @@ extension GuardReport: GuardMessage {
                 let output = words.readText()
             else { return nil }
             return .checked(.failing(inARow: count, failure, output: output))
+        case "check-ignored":
+            guard let failure = words.readTaskFailure(), let graceEnd = words.readInstant(),
+                let output = words.readText()
+            else { return nil }
+            return .checkIgnored(failure, graceEnd: graceEnd, output: output)
         case "cleanup-failed": return words.readTaskFailure().map { .cleanupFailed($0) }
         case _: return nil
         }

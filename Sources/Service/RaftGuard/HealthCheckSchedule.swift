@@ -20,7 +20,7 @@ internal import Raft
 ///
 /// *Extra checks* between the regular ones look for the first pass, so that `raftctl drain` does not
 /// have to wait for a long interval. Their pass resets the count of failures, and lets `raftd`
-/// prove the run, but it does not end the grace period. Their failures are ignored, and they are
+/// prove the run, but it does not end the grace period. Their failures do not count, and they are
 /// killed when a regular check is due. With an interval of 30 s, a server that loads for 45 s fails
 /// only the regular check at 30 s. An extra check sees it work at about 45 s, and the next regular
 /// one still comes at 60 s.
@@ -59,6 +59,8 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private var lastCheckStart = Instant.zero
     /// The report that dates the check which has just ended, until `takeReports(of:)` returns it.
     private var pendingReport: GuardReport?
+    /// The failure of the check which has just ended, if it gives no result, and until then too.
+    private var ignoredFailure: TaskFailure?
 
     /// When extra checks may start, or `nil` if none is needed.
     private var extraChecksPeriod: Range<Instant>?
@@ -318,7 +320,10 @@ struct HealthCheckSchedule: Hashable, Sendable {
 
     /// Returns what `raftd` has to hear about the check that has just had this result.
     mutating func takeReports(of result: HealthCheckResult?) -> [GuardAction] {
-        [pendingReport.take(), result.map(GuardReport.checked)]
+        let ignored = ignoredFailure.take().map {
+            GuardReport.checkIgnored($0, graceEnd: graceEndTime)
+        }
+        return [pendingReport.take(), ignored, result.map(GuardReport.checked)]
             .compactMap { $0.map(GuardAction.report) }
     }
 
@@ -329,7 +334,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
     private mutating func recordFailure(_ failure: TaskFailure, at now: Instant)
         -> HealthCheckResult?
     {
-        guard !isDisabled, !isExtraCheck else { return nil }
+        guard !isDisabled, !isExtraCheck else { return ignore(failure, at: now) }
         if !isOutdated { pendingReport = .checkFailed(startedAt: lastCheckStart) }
         let hasGraceEndedEarly = hasPassed && !keepsFullGracePeriod
         let isInGrace = now < graceEndTime && !hasGraceEndedEarly
@@ -339,7 +344,7 @@ struct HealthCheckSchedule: Hashable, Sendable {
             return .uncounted(failure)
         }
         // During the grace period, a failure is reported only to withdraw an earlier pass.
-        if isInGrace, !isPassing { return nil }
+        if isInGrace, !isPassing { return ignore(failure, at: now) }
         if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {
             excusedFailures += 1
             pendingReport = nil
@@ -348,6 +353,14 @@ struct HealthCheckSchedule: Hashable, Sendable {
         isPassing = false
         if !isInGrace { consecutiveFailures += 1 }
         return isInGrace ? .uncounted(failure) : .failing(inARow: consecutiveFailures, failure)
+    }
+
+    /// Returns no result for a failure, but keeps it to tell the operator why no pass has come yet.
+    private mutating func ignore(_ failure: TaskFailure, at now: Instant) -> HealthCheckResult? {
+        // An extra check that had to make way for a regular one has not failed.
+        let wasCutShort = failure == .tookTooLong && now < lastCheckStart + plan.timeout
+        if !isDisabled, !isOutdated, !wasMachineSuspended, !wasCutShort { ignoredFailure = failure }
+        return nil
     }
 
     /// Records a passed check, which resets the failure count.

@@ -172,7 +172,7 @@ struct StoreConversation: Sendable {
                 return
             }
             handleRejection(ofSlot: slot, nil, at: now)
-        case .reply, .unsigned: break
+        case .reply, .unsigned, .challenged: break
         }
     }
 

@@ -127,6 +127,8 @@ extension Verdict: CustomStringConvertible {
         let state =
             if command?.isRetryingAfterFailures == true {
                 "is unstable"
+            } else if command?.isCheckOverdue == true {
+                "fails its health check"
             } else if findings.contains(where: { $0.code == .unchecked }) {
                 "is starting"
             } else {

@@ -168,6 +168,17 @@ struct WebServerTests {
         }
     }
 
+    @Test("raftctl serve shows the exit status of a health check, but not its output")
+    func checkOutput() throws {
+        try withServer(TestServer()) { site in
+            var command = CommandReport(state: .failingCheck, timeInState: .zero)
+            command.error = ServiceError("exited with status 1", checkOutput: "secret")
+            site.peers.change { $0.command = command }
+            let state = try site.response(to: "GET /state")
+            #expect(state.contains("exited with status 1") && !state.contains("secret"))
+        }
+    }
+
     @Test("if no peer replies, raftctl serve still responds once its timeout expires")
     func silence() throws {
         try withServer(TestServer(timeout: .milliseconds(100))) { site in

@@ -45,6 +45,31 @@ struct CheckTests {
     }
 
     @Test(
+        "raftd learns the error of a check that does not count, be it an extra or a regular one",
+        arguments: [(Duration.milliseconds(100), UInt64(100)), (.seconds(60), 0)])
+    func ignoredFailure(interval: Duration, start: UInt64) {
+        var rig = GuardRig(GuardPlan(check: HealthCheckPlan(interval: interval)))
+        rig.order(.start(Term(7), leaseUntil: instant(100_000)))
+        rig.handle(.spawned(.command, process: 812))
+        rig.advance(to: start)
+        #expect(rig.handle(.taskEnded(.check, .status(7))) == [])
+        let report = GuardReport.checkIgnored(.ended(.status(7)), graceEnd: instant(10_000))
+        #expect(rig.time(of: .report(report)) == start)
+    }
+
+    @Test("an extra check that is killed to make way for a regular one has not failed")
+    func extraCheckCutShort() {
+        let check = HealthCheckPlan(interval: .seconds(2), timeout: .seconds(5))
+        var rig = GuardRig(GuardPlan(check: check))
+        rig.order(.start(Term(7), leaseUntil: instant(100_000)))
+        rig.handle(.spawned(.command, process: 812))
+        rig.advance(to: 2_000)
+        #expect(rig.time(of: .kill(.check)) == 2_000)
+        let report = GuardReport.checkIgnored(.tookTooLong, graceEnd: instant(10_000))
+        #expect(rig.time(of: .report(report)) == nil)
+    }
+
+    @Test(
         "failed checks are ignored during the grace period, and afterwards two in a row stop the service"
     )
     func failing() {

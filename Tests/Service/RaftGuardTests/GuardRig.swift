@@ -32,14 +32,14 @@ struct GuardRig {
 
     /// Feeds an input to the guard and returns the immediate actions.
     ///
-    /// The reports that date a check are only in the `timeline`.
+    /// The reports that only date or explain a check are only in the `timeline`.
     @discardableResult
     mutating func handle(_ input: GuardInput) -> [GuardAction] {
         let actions = subject.handle(input, at: instant(now))
         timeline += actions.map { TimedAction(at: now, action: $0) }
         return actions.filter {
             switch $0 {
-            case .report(.checkFailed), .report(.checkPassed): false
+            case .report(.checkFailed), .report(.checkIgnored), .report(.checkPassed): false
             default: true
             }
         }

@@ -101,7 +101,7 @@ import Testing
         #expect(rig.handle(.taskEnded(.check, .signal(9))) == [.spawn(.check, Term(7))])
         // The extra check hangs too.
         rig.advance(to: 1_500)
-        #expect(rig.timeline.last == .init(at: 1_500, action: .kill(.check)))
+        #expect(rig.timeline.contains(.init(at: 1_500, action: .kill(.check))))
         #expect(rig.handle(.taskEnded(.check, .signal(9))) == [.spawn(.check, Term(7))])
     }
 

@@ -127,7 +127,26 @@ extension RaftServer {
         // The reply may not be longer than the query, and its signature counts towards that limit.
         let room = datagram.bytes.count - (signer == nil ? 0 : Authenticator.signatureBytes)
         return ReplyRecipient(
-            endpoint: datagram.source, sequence: sequence, signer: signer, maximumReplyBytes: room)
+            endpoint: datagram.source, sequence: sequence, signer: signer, maximumReplyBytes: room,
+            checkOutputAccess: checkOutputAccess(for: datagram, proof))
+    }
+
+    private func checkOutputAccess(for query: IncomingDatagram, _ proof: SenderProof)
+        -> CheckOutputAccess
+    {
+        if mayUseStore(query, proof) { return .granted }
+        // A peer that asks for the state signs its query too, but answers no challenge.
+        guard case .client = proof, codec.wantsCheckOutput(query.bytes) else { return .denied }
+        return .afterChallenge
+    }
+
+    private func mayUseStore(_ datagram: IncomingDatagram, _ proof: SenderProof) -> Bool {
+        switch proof {
+        case .freshClient: true
+        case .client: false
+        case .missing: authentication.acceptsUnsigned && isFromPeerMachine(datagram)
+        case .notNeeded, .signed, .unsignedAccepted: isFromPeerMachine(datagram)
+        }
     }
 
     /// Checks that a client may use the key-value store, and replies with a refusal if it may not.
@@ -143,7 +162,7 @@ extension RaftServer {
         else {
             return nil
         }
-        guard client.signer != nil || isFromPeerMachine(datagram) else {
+        guard mayUseStore(datagram, proof) else {
             sendStoreReply(.forbidden, to: client, &step)
             return nil
         }

@@ -18,6 +18,15 @@ package struct ReplyRecipient: Hashable, Sendable {
     ///
     /// A reply is never longer than its query, so that nobody can use a peer to amplify traffic.
     let maximumReplyBytes: Int
+
+    var checkOutputAccess = CheckOutputAccess.denied
+}
+
+/// Whether a client gets the output of a health check, which takes the right to read the store.
+enum CheckOutputAccess: Hashable, Sendable {
+    case denied, granted
+    /// The client wants the output and has signed its query, but that query may be a replay.
+    case afterChallenge
 }
 
 /// A client's query that the caller of ``RaftServer`` has to answer.
@@ -107,6 +116,10 @@ extension RaftServer {
         _ report: consuming StateReport, withLease: Bool, to client: ReplyRecipient,
         _ step: inout ServerStep
     ) {
+        if report.command?.hasCheckOutput == true, client.checkOutputAccess != .granted {
+            if client.checkOutputAccess == .afterChallenge, challenge(client, &step) { return }
+            report.command?.removeCheckOutput()
+        }
         if withLease, let lease = node.leaseForClient(at: step.now) {
             report.lease = lease
             // The extra 100 ms keep frequent queries from each causing a new last will (the
@@ -121,6 +134,20 @@ extension RaftServer {
             bytes = encode(.state(report), for: client)
         }
         enqueueReply(bytes, to: client, promisesNothing: !withLease, &step)
+    }
+
+    /// Challenges a client, and returns whether it will repeat its query with a fresh signature.
+    ///
+    /// A retry that has crossed the challenge gets no reply, or the client would settle for that.
+    private mutating func challenge(_ client: ReplyRecipient, _ step: inout ServerStep) -> Bool {
+        guard let signer = client.signer else { return false }
+        let now: Duration = step.now - Instant.zero
+        guard
+            let challenge = authentication.authenticator?.issueChallenge(
+                signer, at: now, using: &step.secrets)
+        else { return authentication.authenticator?.isInHandshake(signer, at: now) == true }
+        enqueueImmediateDatagram(challenge, to: client.endpoint, &step)
+        return true
     }
 
     /// Sends a client the page of the metrics that begins after the given line number.
@@ -338,6 +365,7 @@ extension StateReport {
             $0.electionTimer = nil
             $0.serviceDigest = nil
             $0.command?.startDoubt = nil
+            $0.command?.uncountedCheckError = nil
         },
         { $0.command?.reportedHealth = nil },
         {

@@ -49,15 +49,23 @@ extension DatagramCodec {
     /// Encodes a datagram without padding or a size check.
     ///
     /// The fields are in the order that the article "Wire protocol" documents.
-    func bytes(of datagram: Datagram, with update: AvailabilityUpdate? = nil) throws(WireError)
-        -> [UInt8]
-    {
+    func bytes(
+        of datagram: Datagram, with update: AvailabilityUpdate? = nil,
+        wantsCheckOutput: Bool = false
+    ) throws(WireError) -> [UInt8] {
         var fields = FieldWriter()
         try fields.write(Self.version, "v")
         fields.write(cluster, "cluster")
         try datagram.write(to: &fields)
         if let update { try fields.write(update, "service") }
+        fields.writeIfSet(wantsCheckOutput, "wantsOutput")
         return fields.finish()
+    }
+
+    /// Returns whether the sender of a query will answer a challenge to get a health check's output.
+    package func wantsCheckOutput(_ query: [UInt8]) -> Bool {
+        guard let document = try? JSONParser.parseDocument(query) else { return false }
+        return (try? FieldReader(document).flagIfPresent("wantsOutput")) == true
     }
 }
 

@@ -108,7 +108,13 @@ package struct CommandReport: Hashable, Sendable {
     package var timeUntilRestart: Duration?
 
     /// The reason why the service cannot be started or stopped, or the error of its check.
-    package var reason: String?
+    package var error: ServiceError?
+
+    /// The ``error`` as one text.
+    package var reason: String? {
+        get { error?.description }
+        set { error = newValue.map { ServiceError($0) } }
+    }
 
     /// The parts of ``reason``, if it is about a systemd unit that has ended.
     package var unitFailure: UnitFailure?
@@ -166,6 +172,14 @@ package struct CommandReport: Hashable, Sendable {
     ///
     /// It is false if the service has no health check.
     package var isUnchecked = false
+
+    /// The latest failure of the check while the run ``isUnchecked``.
+    ///
+    /// Such a failure does not count, so it is no ``problem``, and only explains the wait.
+    package var uncountedCheckError: ServiceError?
+
+    /// Whether there is an ``uncountedCheckError``, although the start period is over.
+    package var isCheckOverdue = false
 
     /// Whether systemd has not answered for 10 s on the peer's machine.
     package var isSystemdSilent = false
@@ -265,6 +279,16 @@ package struct CommandReport: Hashable, Sendable {
         self.timeUntilRestart = timeUntilRestart
         self.reason = reason
     }
+
+    /// Whether the report has text that a health check has printed.
+    package var hasCheckOutput: Bool {
+        error?.checkOutput != nil || uncountedCheckError?.checkOutput != nil
+    }
+
+    package mutating func removeCheckOutput() {
+        error?.checkOutput = nil
+        uncountedCheckError?.checkOutput = nil
+    }
 }
 
 extension CommandReport: WireObject {
@@ -273,8 +297,8 @@ extension CommandReport: WireObject {
             state: try fields.enumCase("state"), processID: try fields.numberIfPresent("pid"),
             timeInState: try fields.milliseconds("since"), exits: try fields.number("exits"),
             lastStatus: try fields.numberIfPresent("lastStatus"),
-            timeUntilRestart: try fields.millisecondsIfPresent("nextTry"),
-            reason: try fields.textIfPresent("reason"))
+            timeUntilRestart: try fields.millisecondsIfPresent("nextTry"))
+        error = try fields.serviceError("reason", "output")
         isAddressOnly = try fields.flagIfPresent("onlyIPs")
         check = try fields.textIfPresent("check").flatMap(CheckState.init)
         failures = try fields.numberIfPresent("failures")
@@ -288,6 +312,8 @@ extension CommandReport: WireObject {
         cleanupFailure = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
+        uncountedCheckError = try fields.serviceError("lastCheck", "lastOutput")
+        isCheckOverdue = try fields.flagIfPresent("overdue")
         isSystemdSilent = try fields.flagIfPresent("systemdSilent")
         mayBeDown = try fields.flagIfPresent("mayBeDown")
         for warning in UnitWarning.allCases where try fields.flagIfPresent(warning.wireKey) {
@@ -318,7 +344,7 @@ extension CommandReport: WireObject {
         try fields.write(exits, "exits")
         try fields.writeIfPresent(lastStatus, "lastStatus")
         try fields.writeIfPresent(timeUntilRestart, "nextTry")
-        fields.writeIfPresent(reason, "reason")
+        fields.writeServiceError(error, "reason", "output")
         fields.writeIfSet(isAddressOnly, "onlyIPs")
         fields.writeIfPresent(check?.rawValue, "check")
         try fields.writeIfPresent(failures, "failures")
@@ -332,6 +358,8 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(cleanupFailure, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
+        fields.writeServiceError(uncountedCheckError, "lastCheck", "lastOutput")
+        fields.writeIfSet(isCheckOverdue, "overdue")
         fields.writeIfSet(isSystemdSilent, "systemdSilent")
         fields.writeIfSet(mayBeDown, "mayBeDown")
         for warning in UnitWarning.allCases {

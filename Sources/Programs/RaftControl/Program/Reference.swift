@@ -130,6 +130,9 @@ extension Raftctl {
               In command: true if the health check could pass by finding the peer's own processes.
             unchecked
               In command: true until the current run of the service has passed its health check.
+            lastCheck
+              In command: the latest failure of the check until then. Here and in reason, only a
+              client that may read the store gets the check's output after its exit status.
             proven
               In command: true once the current run has passed its health check and lasted 2 s
               or, without a check, has lasted 5 s.

@@ -64,6 +64,8 @@ final class ClusterWebsite {
     /// `name` identifies the cluster in URL paths. It is `nil` if the server has only this cluster.
     init(_ client: ClusterClient, named name: String?, hosts: AllowedHostNames, timeout: Duration) {
         self.client = client
+        // Visitors of the page have no key.
+        client.wantsCheckOutput = false
         handler = ClusterRequestHandler(client.configuration, named: name, hosts: hosts)
         scheduler = QueryScheduler(maximumResultAge: handler.maximumResultAge, timeout: timeout)
     }

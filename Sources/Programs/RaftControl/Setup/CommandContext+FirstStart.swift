@@ -50,6 +50,7 @@ extension CommandContext {
         }
         var start = FirstStartStatus.pending
         var report: StateReport?
+        var checkErrors = CheckErrorNarrator()
         while start == .pending || start == .onTrial, .now < context.deadline {
             Poll.sleep(for: .milliseconds(100))
             let view = try client.fetchClusterView(until: .now + .seconds(1)) {
@@ -57,6 +58,9 @@ extension CommandContext {
             }
             report = view.report(of: id)
             start = report.map(FirstStartStatus.init) ?? .pending
+            if let report, let line = checkErrors.newLine(about: report, in: view, at: .now) {
+                console.printNotice(line)
+            }
             try interruptions?.throwIfInterrupted()
             // systemd has its own timeouts for stopping and starting a unit. While it has a job for
             // one of the units, the default timeout starts over.

@@ -146,6 +146,7 @@ extension CommandReport {
         if isSystemdSilent { json.write(true, "systemdSilent") }
         if mayBeDown { json.write(true, "mayBeDown") }
         if isUnchecked { json.write(true, "unchecked") }
+        if let uncountedCheckError { json.write("\(uncountedCheckError)", "lastCheck") }
         for warning in UnitWarning.allCases where unitWarnings.contains(warning) {
             json.write(true, warning.jsonKey)
         }

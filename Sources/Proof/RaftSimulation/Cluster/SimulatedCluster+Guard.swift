@@ -40,9 +40,12 @@ extension SimulatedCluster {
     /// Queues an event for the guard supervisor in a machine's daemon, unless the daemon is down.
     mutating func send(_ event: GuardSupervisor.Input, toSupervisorOf index: Int) {
         guard peers[index].isUp else { return }
-        // A pass only brings a date, and draws nothing, so that pinned seeds keep their course.
+        // These reports only inform, and draw nothing, so that pinned seeds keep their course.
         let delay: Int64 =
-            if case .report(.checkPassed) = event { 0 } else { randomGuardChannelDelay() }
+            switch event {
+            case .report(.checkPassed), .report(.checkIgnored): 0
+            default: randomGuardChannelDelay()
+            }
         let time = peers[index].guardEvents.append(event, at: now + delay)
         scheduleDaemonAction(inIncarnationOf: index, after: time - now) {
             $0.readGuardEvents(index)

@@ -285,7 +285,8 @@ extension SimulatedCluster {
 extension ServiceInput {
     fileprivate var isConfirmation: Bool {
         switch self {
-        case .peer(.event(.persisted)), .guardReport(.checkPassed): true
+        case .peer(.event(.persisted)), .guardReport(.checkPassed), .guardReport(.checkIgnored):
+            true
         default: false
         }
     }

@@ -250,6 +250,9 @@ extension GuardTasks {
         case .checked(.failing(let count, let failure, _)):
             checkOutput?.readNewOutput()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
+        case .checkIgnored(let failure, let graceEnd, _):
+            checkOutput?.readNewOutput()
+            return .checkIgnored(failure, graceEnd: graceEnd, output: checkOutput?.text ?? "")
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
             .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed,
             .workMayRemain, .systemd, .mainProcessEnded, .checkFailed, .checkPassed:

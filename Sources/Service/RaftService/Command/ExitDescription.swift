@@ -11,7 +11,7 @@ struct ExitDescription: Hashable, Sendable {
     private(set) var reason: CommandEnd.RunEndReason?
 
     /// A hint for the operator, or `nil` if there is nothing to add to the exit status.
-    private(set) var advice: String?
+    private(set) var advice: ServiceError?
 
     /// How a systemd unit ended the run, or `nil` if the run ended in another way.
     private(set) var unitFailure: UnitFailure?
@@ -19,12 +19,14 @@ struct ExitDescription: Hashable, Sendable {
     init() {}
 
     /// Describes the end of a run, whose latest health check may have failed with `checkError`.
-    init(_ end: CommandEnd, checkError: String? = nil) {
+    init(_ end: CommandEnd, checkError: ServiceError? = nil) {
         status = end.exit?.shellExitStatus
         reason = end.reason
         if end.reason == .check { advice = checkError }
-        if end.isInBackground { advice = "it goes into the background; start it in the foreground" }
-        if !end.cause.isEmpty { advice = "it \(end.cause)" }
+        if end.isInBackground {
+            advice = ServiceError("it goes into the background; start it in the foreground")
+        }
+        if !end.cause.isEmpty { advice = ServiceError("it \(end.cause)") }
         unitFailure = end.unit.map {
             UnitFailure(unit: $0.name, event: $0.isPlainExit ? nil : $0.event)
         }

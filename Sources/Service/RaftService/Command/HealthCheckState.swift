@@ -27,7 +27,14 @@ struct HealthCheckState: Hashable, Sendable {
     enum Condition: Hashable, Sendable {
         case unknown
         case passing(since: Instant)
-        case failing(since: Instant, times: Int, error: String)
+        case failing(since: Instant, times: Int, error: ServiceError)
+    }
+
+    /// The latest failure that was no result, while a pass is awaited.
+    struct IgnoredFailure: Hashable {
+        let error: ServiceError
+        let graceEnd: Instant
+        let wasAfterGrace: Bool
     }
 
     /// The results that count for the current run, and are forgotten when it ends.
@@ -43,6 +50,7 @@ struct HealthCheckState: Hashable, Sendable {
         var wasPassingWhenTurnedOff = false
         /// The failures in a row, even in a grace period, or `nil` while the run is starting up.
         var failuresSinceUp: Int?
+        var ignoredFailure: IgnoredFailure?
     }
 
     /// The results of `--check-on all` that decide this peer's fitness, and outlive its runs.
@@ -123,6 +131,19 @@ extension HealthCheckState {
     mutating func recordPass(startedAt start: Instant) {
         guard !isOff else { return }
         run.lastSeenWorking = max(start, run.lastSeenWorking ?? start)
+        run.ignoredFailure = nil
+    }
+
+    /// Records a failure that was no result, and returns whether it is the first after the grace
+    /// period.
+    mutating func recordIgnoredFailure(_ error: ServiceError, graceEnd: Instant, at now: Instant)
+        -> Bool
+    {
+        guard !isOff else { return false }
+        let isFirst = now >= graceEnd && run.ignoredFailure?.wasAfterGrace != true
+        run.ignoredFailure = IgnoredFailure(
+            error: error, graceEnd: graceEnd, wasAfterGrace: now >= graceEnd)
+        return isFirst
     }
 
     private mutating func updateFailureSeries(with result: HealthCheckResult, at now: Instant) {
@@ -145,6 +166,7 @@ extension HealthCheckState {
         if scope == .leader { endFailureSeries(at: now) }
         run.condition = .unknown
         run.failuresSinceUp = nil
+        run.ignoredFailure = nil
         run.wasPassingWhenTurnedOff = false
         if run.pass == .current { run.pass = .outdated }
     }
@@ -252,6 +274,8 @@ extension HealthCheckState {
     /// The condition by which the end of the current run is explained.
     var runCondition: Condition { run.condition }
 
+    var ignoredFailure: IgnoredFailure? { run.ignoredFailure }
+
     /// Whether enough checks have failed in a row to be an outage.
     var showsOutage: Bool {
         // In a grace period, the guard reports a result only for the first failure, so `condition`
@@ -296,7 +320,7 @@ extension HealthCheckState {
 extension HealthCheckState.Condition {
     var isPassing: Bool { if case .passing = self { true } else { false } }
     var isFailing: Bool { error != nil }
-    var error: String? { if case .failing(_, _, let error) = self { error } else { nil } }
+    var error: ServiceError? { if case .failing(_, _, let error) = self { error } else { nil } }
 
     fileprivate mutating func record(_ result: HealthCheckResult, at now: Instant) {
         switch (self, result.failure) {

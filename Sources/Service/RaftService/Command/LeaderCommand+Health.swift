@@ -127,6 +127,18 @@ extension LeaderCommand {
         step.log(.healthCheckFinished(settings, result))
     }
 
+    /// Keeps the error of a check that does not count, and logs it once after the grace period.
+    mutating func handleIgnoredCheck(
+        _ failure: TaskFailure, output: String, graceEnd: Instant, _ step: inout ServiceStep
+    ) {
+        let error = ServiceError(failure, output: output)
+        guard isRunning, check.recordIgnoredFailure(error, graceEnd: graceEnd, at: step.now),
+            !check.condition.isFailing
+        else { return }
+        let result = HealthCheckResult.failing(inARow: 0, failure, output: output)
+        step.log(.healthCheckFinished(settings, result, isExtraCheck: true))
+    }
+
     mutating func applyToRun(_ result: HealthCheckResult, at now: Instant) {
         guard run?.stage == .running else { return }
         let wasFailing = check.runCondition.isFailing

@@ -53,6 +53,8 @@ extension LeaderCommand {
             step.log(.processCannotBeKilled(settings.name, process, reason))
         case .checkFailed(let start):
             if check.isCheckingMachine || isRunning { check.recordFailure(startedAt: start) }
+        case .checkIgnored(let failure, let graceEnd, let output):
+            handleIgnoredCheck(failure, output: output, graceEnd: graceEnd, &step)
         case .checkPassed(let start):
             // Under `--check-on all`, the checks of a spare say nothing about a later run.
             if isRunning { check.recordPass(startedAt: start) }

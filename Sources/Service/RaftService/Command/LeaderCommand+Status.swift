@@ -11,7 +11,8 @@ extension LeaderCommand {
         var report = CommandReport(
             state: reportedState, processID: run?.process.map { UInt64($0) },
             timeInState: now - reportedStateStart, exits: history.exits,
-            lastStatus: lastExit.status.map { UInt64($0) }, reason: reportedReason)
+            lastStatus: lastExit.status.map { UInt64($0) })
+        report.error = reportedError
         if run == nil, phase != .idle, peer.wantsWork {
             report.timeUntilRestart = earliestServiceStart(given: node).map { max(.zero, $0 - now) }
         }
@@ -24,7 +25,7 @@ extension LeaderCommand {
         report.isSystemdSilent = isSystemdSilent
         report.unit = settings.unit
         report.isAddressOnly = settings.plan.service == .nothing
-        addCheckStatus(to: &report)
+        addCheckStatus(to: &report, at: now)
         addEarlierRuns(to: &report, at: now)
         interruptions.addSummary(to: &report, node.timing, at: now)
         addInspectionFindings(to: &report)
@@ -61,17 +62,18 @@ extension LeaderCommand {
     }
 
     /// The most important problem of the service, or `nil` if none is known.
-    private var reportedReason: String? {
-        if let networkProblem { return networkProblem }
+    private var reportedError: ServiceError? {
+        if let networkProblem { return ServiceError(networkProblem) }
         // Without a guard, the error is old, and the missing guard matters more.
         let isCheckedSpare = run == nil && check.isCheckingMachine
         if isRunning || isCheckedSpare, let error = check.machineCondition.error { return error }
         guard let run else {
             let advice = phase == .backingOff ? lastExit.advice : nil
-            return startProblem ?? unkillableProcess ?? advice
+            return (startProblem ?? unkillableProcess).map { ServiceError($0) } ?? advice
         }
+        if run.problem == nil, let error = check.runCondition.error { return error }
         let missingSocket = socketProblem.map { "it has no socket: \($0)" }
-        return run.problem ?? check.runCondition.error ?? unkillableProcess ?? missingSocket
+        return (run.problem ?? unkillableProcess ?? missingSocket).map { ServiceError($0) }
     }
 
     /// Why the service cannot start; a failed start says that more precisely than an inspection.
@@ -101,9 +103,13 @@ extension LeaderCommand {
         return health
     }
 
-    private func addCheckStatus(to report: inout CommandReport) {
+    private func addCheckStatus(to report: inout CommandReport, at now: Instant) {
         if report.isAddressOnly { report.check = check.reportedState(hasRun: run != nil) }
         report.isUnchecked = check.isUnchecked(hasRun: run?.isStandby == false)
+        if report.isUnchecked, report.state == .running, let failure = check.ignoredFailure {
+            report.uncountedCheckError = failure.error
+            report.isCheckOverdue = now >= failure.graceEnd && !isPaused
+        }
         report.hasCheckTimedOut = hasCheckTimedOut
         report.mayBeDown =
             isRunning && run?.hasLostMainProcess == true && check.condition == .unknown

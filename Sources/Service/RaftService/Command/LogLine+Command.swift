@@ -135,9 +135,9 @@ extension LogLine {
         }
     }
 
-    static func healthCheckFinished(_ settings: CommandSettings, _ result: HealthCheckResult)
-        -> LogLine
-    {
+    static func healthCheckFinished(
+        _ settings: CommandSettings, _ result: HealthCheckResult, isExtraCheck: Bool = false
+    ) -> LogLine {
         let name = settings.name
         // A check of `localhost` says nothing about the floating address.
         let check =
@@ -151,7 +151,10 @@ extension LogLine {
                 .warning, "commandUnhealthy",
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
-                "\(check) \(describe(failure)), \(describeConsecutiveFailures(count))"
+                "\(check) \(describe(failure)), "
+                    + (isExtraCheck
+                        ? "which counts only at the next --check-interval"
+                        : describeConsecutiveFailures(count))
                     + (output.isEmpty ? "" : ": \(output)")
                     + (failure == .tookTooLong ? "; \(CommandReport.checkTimeoutAdvice)" : ""))
         }
@@ -227,13 +230,19 @@ extension LogLine {
 }
 
 extension HealthCheckResult {
-    /// The reason why the health check failed, shortened to fit into a reply to a client.
-    ///
-    /// It is `nil` if the check passed.
-    var failure: String? {
+    /// The reason why the health check failed, or `nil` if it passed.
+    var failure: ServiceError? {
         guard case .failing(_, let failure, let output) = self else { return nil }
-        return LogLine.describe(failure)
-            + (output.isEmpty ? "" : ": \(output.truncatedAtStart(toBytes: 160))")
+        return ServiceError(failure, output: output)
+    }
+}
+
+extension ServiceError {
+    /// Describes a failed health check briefly enough to fit into a reply to a client.
+    init(_ failure: TaskFailure, output: String) {
+        self.init(
+            LogLine.describe(failure),
+            checkOutput: output.isEmpty ? nil : output.truncatedAtStart(toBytes: 160))
     }
 }
 

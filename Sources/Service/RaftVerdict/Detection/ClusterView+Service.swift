@@ -190,7 +190,8 @@ extension ClusterView {
         if command.mayBeDown {
             return [Finding(.serviceNotRunning, [leader.id], detail: "may be down")]
         }
-        return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
+        guard command.isUnchecked else { return [] }
+        return [Finding(.unchecked, [leader.id]).escalatedToFault(if: command.isCheckOverdue)]
     }
 
     /// The finding about members that could become the leader but have no service configured.

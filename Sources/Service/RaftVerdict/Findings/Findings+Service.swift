@@ -62,10 +62,21 @@ extension Finding.Code {
     }
 
     /// The service runs on the leader, but has not passed its health check yet.
+    ///
+    /// It is a fault if the check has failed, and the start period is over.
     package static let unchecked = Finding.Code(
         "unchecked", .warning, holdsRollout: true, causes: [.onSamePeers(.paused)]
     ) {
-        Sentence("\($0.setup.program) has not passed its health check yet", remedy: "wait")
+        let error = $0.errors(\.uncountedCheckError?.description)
+        guard $0.command?.isCheckOverdue == true else {
+            return Sentence(
+                "\($0.setup.program) has not passed its health check yet\(error)", remedy: "wait")
+        }
+        return Sentence(
+            "\($0.setup.program) on \($0.names) fails its health check\(error)",
+            remedy: $0.setup == .address
+                ? "start or repair your server there"
+                : "if it is only slow to start, raise --check-grace; otherwise, \($0.seeLog)")
     }
 
     /// The service runs on the only member, which cannot know whether it is in a crash loop.

@@ -7,6 +7,7 @@ package import RaftWire
 package struct MoveNarrator {
     private var lastStep: String?
     private var reportedFailures = 0
+    private var checkErrors = CheckErrorNarrator()
 
     /// The earliest term whose killed run would be new to the user, or `nil` before the first view.
     private var firstUnreportedTerm: Term?
@@ -22,7 +23,19 @@ package struct MoveNarrator {
             lines.append(step)
             lastStep = step
         }
-        return lines
+        return lines + newCheckErrors(about: move, view)
+    }
+
+    private mutating func newCheckErrors(about move: ServiceMove, _ view: ClusterView) -> [String] {
+        switch move.phase {
+        case .proving, .monitoring, .returning: break
+        case .checking, .requesting, .handingOver, .draining, .lifting, .finished: return []
+        }
+        guard let leader = view.leaderReport,
+            !move.failedRuns.contains(where: { $0.peer == leader.id }),
+            let line = checkErrors.newLine(about: leader, in: view, at: move.previousStepTime)
+        else { return [] }
+        return [line]
     }
 
     private mutating func newKillWarnings(in view: ClusterView) -> [String] {

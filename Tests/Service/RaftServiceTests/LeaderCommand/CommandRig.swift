@@ -118,7 +118,9 @@ struct CommandRig {
     private static func fields<Value>(of value: Value, differingFrom blank: Value) -> [String?] {
         zip(Mirror(reflecting: value).children, Mirror(reflecting: blank).children).map {
             let text = describeField($0.value)
-            guard let name = $0.label, text != describeField($1.value) else { return nil }
+            guard let label = $0.label, text != describeField($1.value) else { return nil }
+            // Clients know a report's error by this name.
+            let name = label == "error" ? "reason" : label
             return text == "true" ? name : "\(name) \(text)"
         }
     }
