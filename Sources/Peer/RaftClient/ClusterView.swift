@@ -57,6 +57,9 @@ package struct ClusterView: Hashable, Sendable {
     /// The `preempt` setting in the client's own `cluster.json`, which turns the failback on.
     package var isPreempting = false
 
+    /// The version of the client's own program, or `nil` if it is not known.
+    package var clientVersion: String?
+
     /// The name of the client's cluster file for use in messages, such as `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 

@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftCommandLine
 package import RaftConfiguration
 package import RaftWire
 
@@ -28,7 +29,7 @@ extension PeerQuery {
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
             mayBootstrap: configuration.mayBootstrap, isPreempting: configuration.isPreempting,
-            fileName: configuration.fileName,
+            clientVersion: ProgramSyntax.version, fileName: configuration.fileName,
             selectingOptions: configuration.selectingOptions, script: configuration.script,
             raftctlCommand: configuration.raftctlCommand)
     }

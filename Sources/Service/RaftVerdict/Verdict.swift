@@ -48,7 +48,7 @@ package struct Verdict: Sendable {
             view.declaredFindings, view.electionFindings, view.membershipFindings,
             view.clusterFileFindings, view.pathFindings, view.peerFindings, view.storeFindings,
             view.runningServiceFindings, view.takeoverFindings, view.addressFindings,
-            view.redundancyFindings, view.failbackFindings, local,
+            view.redundancyFindings, view.failbackFindings, view.versionFindings, local,
         ]
         allFindings = parts.flatMap(\.self).worstFirst
         let rootCauses = allFindings.rootCauses

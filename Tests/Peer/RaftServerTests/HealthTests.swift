@@ -166,7 +166,7 @@ struct HealthTests {
         #expect(empty.log[0].message.hasSuffix("; data directory is empty"))
     }
 
-    @Test("the first log line and the GetState reply include the program's version")
+    @Test("the first log line, the GetState reply and a metric include the program's version")
     func version() throws {
         var settings = Rig.settings()
         settings.version = "1.2.3"
@@ -175,6 +175,7 @@ struct HealthTests {
         #expect(rig.log[0].message.hasSuffix("; saved state is at term 4; version 1.2.3"))
         #expect(rig.log[0].fields.contains(.text("version", "1.2.3")))
         #expect(rig.server.state(at: rig.now).version == "1.2.3")
+        #expect(rig.metric("raft_build_info", #",version="1.2.3""#) == "1")
     }
 
     @Test("an even number of peers causes a warning at startup", arguments: 1...5)

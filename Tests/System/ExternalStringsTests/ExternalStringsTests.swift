@@ -190,6 +190,7 @@ private let pinnedStrings: [Strings] = [
             "hookFailed", "unchecked",
             "interrupted", "successorsDrained", "drained", "noSpare", "storeFilling", "sharedHost",
             "noKey", "acceptsUnsigned",
+            "otherVersion",
             "failbackDue", "notReady", "pathsUntried", "lastUpgrade", "mixedBootstrap",
             "mixedStandbys",
             "mayEscape", "unsignedWithoutKeys", "evenNumber", "singlePeer",

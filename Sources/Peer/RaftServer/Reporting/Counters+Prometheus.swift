@@ -44,6 +44,8 @@ extension RaftServer {
         text.addGauge(
             "raft_members_waiting", "Whether this leader's change of the members waits.",
             membersPolicy.waitingFor == nil ? "0" : "1")
+        guard let version = settings.version else { return }
+        text.addInfo("raft_build_info", "The version of the running raftd.", "version", version)
     }
 
     private func addTrafficMetrics(to text: inout PrometheusText) {
@@ -103,6 +105,11 @@ package struct PrometheusText {
 
     package mutating func addGauge(_ name: String, _ help: String, _ value: String) {
         addMetric(name, "gauge", help, [("", value)])
+    }
+
+    /// Adds a gauge that is always 1, and has its information in a label.
+    mutating func addInfo(_ name: String, _ help: String, _ label: String, _ value: String) {
+        addMetric(name, "gauge", help, [(",\(label)=\"\(value)\"", "1")])
     }
 
     /// Adds a gauge with one sample for each state, which is 1 for the current state and 0 for the

@@ -43,10 +43,34 @@ extension Finding.Code {
     package static let reloadRefused = Finding.Code(
         "reloadRefused", .fault, detection: .peers(groupedBy: { $0.reloadError })
     ) {
-        Sentence(
+        let cause =
             "\($0.names) \($0.have) refused a reload"
-                + ($0.detail.isEmpty ? "" : " (\($0.detail))"),
-            remedy: "correct the file, and reload")
+            + ($0.detail.isEmpty ? "" : " (\($0.detail))")
+        guard $0.runOlderVersions else {
+            return Sentence(cause, remedy: "correct the file, and reload")
+        }
+        // A restart with a file that is really wrong would leave the peer down.
+        return Sentence(
+            "\(cause), but run\($0.s) an older version, which may not know a new setting",
+            remedy: "once \(.raftdCheck) of the new version passes there, restart raftd",
+            restartsPeer: true)
+    }
+
+    /// A peer runs an older version than another peer, or than the client.
+    package static let otherVersion = Finding.Code(
+        "otherVersion", .warning, causes: [.onSamePeers(.outdated)]
+    ) {
+        let newest = $0.view.newestVersion
+        let newer = $0.view.ids { $0.version == newest }
+        let other =
+            newer.isEmpty
+            ? "this raftctl is"
+            : "\($0.view.machines.namesJoinedByAnd(newer)) run\(newer.count == 1 ? "s" : "")"
+        return Sentence(
+            "\($0.names) run\($0.s) version \($0.detail), but \(other) \(newest?.printable ?? "newer")",
+            remedy: $0.view.scriptAdviceToRestartAll
+                ?? "install the same version everywhere, and restart raftd on one machine at a time"
+        )
     }
 
     /// A peer uses a different heartbeat interval or election timeout, and needs a restart to
@@ -134,6 +158,10 @@ private let finishUpdate: Remedy = """
     """
 
 extension Wording {
+    fileprivate var runOlderVersions: Bool {
+        peers.allSatisfy { verdict.worstFinding(among: [.otherVersion], about: $0) != nil }
+    }
+
     /// The advice for peers that need a restart to use their new settings.
     ///
     /// After a rollout that has failed on the followers, the leader's running peer has the last

@@ -23,7 +23,7 @@ extension Finding.Code: CaseIterable {
         .systemdSilent, .passedOverForLinks, .passedOverForRestart, .checkFails, .cannotStart,
         .failedBefore, .failedAsLeader, .mayNotStart, .hookFailed, .unchecked, .interrupted,
         .successorsDrained, .drained, .noSpare, .storeFilling, .sharedHost,
-        .noKey, .acceptsUnsigned,
+        .noKey, .acceptsUnsigned, .otherVersion,
         // Advice
         .failbackDue, .notReady, .pathsUntried, .lastUpgrade, .mixedBootstrap, .mixedStandbys,
         .mayEscape, .unsignedWithoutKeys, .evenNumber, .singlePeer,

@@ -12,9 +12,13 @@ package struct Sentence: Sendable {
     /// Whether the remedy has to wait, because it would disturb the work on a paused leader.
     package fileprivate(set) var isPostponed = false
 
-    init(_ cause: String, remedy: Remedy) {
+    /// Whether the remedy restarts a peer, unlike that of other findings with the same code.
+    fileprivate let restartsPeer: Bool
+
+    init(_ cause: String, remedy: Remedy, restartsPeer: Bool = false) {
         self.cause = cause
         self.remedy = remedy
+        self.restartsPeer = restartsPeer
     }
 
     /// Creates the message for a problem with the cluster file, as `raftd --check` prints it too.
@@ -24,15 +28,15 @@ package struct Sentence: Sendable {
 extension Verdict {
     package func sentence(for finding: Finding) -> Sentence {
         var sentence = finding.code.sentence(Wording(finding: finding, verdict: self))
-        let disturbs = sentence.remedy.mayMoveService || Self.curedByRestart.contains(finding.code)
-        sentence.isPostponed = disturbs && view.isLeaderPaused
+        let restarts = sentence.restartsPeer || Self.curedByRestart.contains(finding.code)
+        sentence.isPostponed = (restarts || sentence.remedy.mayMoveService) && view.isLeaderPaused
         return sentence
     }
 
     /// The findings whose remedy restarts a peer or its machine.
     private static let curedByRestart: [Finding.Code] = [
         .needsRestart, .otherTiming, .serviceDiffers, .addressesDiffer, .systemdSilent,
-        .ungatedUnit, .tooFar, .interrupted,
+        .ungatedUnit, .tooFar, .interrupted, .otherVersion,
     ]
 
     /// Returns the next step for a finding in words, which is empty if the cause includes it.

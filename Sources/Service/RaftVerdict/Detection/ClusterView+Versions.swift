@@ -1,0 +1,24 @@
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// An upgrade of the package restarts no peer, so the old program can run on for months.
+extension ClusterView {
+    /// The newest version among the peers and the client.
+    var newestVersion: String? {
+        (reports.compactMap(\.version) + [clientVersion].compactMap(\.self)).max {
+            $0.versionNumbers.lexicographicallyPrecedes($1.versionNumbers)
+        }
+    }
+
+    /// One finding for each version that a peer runs, other than the newest.
+    var versionFindings: [Finding] {
+        let newest = newestVersion
+        return makeFindings(.otherVersion, groupedBy: { $0.version == newest ? nil : $0.version })
+    }
+}
+
+extension String {
+    /// The numbers of a version, by which 0.10.0 follows 0.9.5.
+    fileprivate var versionNumbers: [Int] { split { !$0.isNumber }.compactMap { Int($0) } }
+}
