@@ -5,7 +5,8 @@ extension String {
     ///
     /// It fits on one line, secret keys are redacted, and invisible characters are escaped.
     package var printable: String {
-        looksLikeSecretKey ? Self.keyPlaceholder : withKeysRedacted.withEscapes
+        Self.keyDigits.contains(digitsIfHexadecimal)
+            ? Self.keyPlaceholder : withKeysRedacted.withEscapes
     }
 
     /// The text with its invisible characters escaped.
@@ -13,11 +14,8 @@ extension String {
     /// A byte that is not valid UTF-8 is written in the form `\xff`.
     package var withEscapes: String {
         unicodeScalars.map { scalar in
-            // RaftPOSIX maps each byte that is not valid UTF-8 to a scalar in this range.
-            guard 0x10FF80...0x10FFFF ~= scalar.value else {
-                return String(scalar).withInvisibleCharactersEscaped
-            }
-            return "\\x" + String(scalar.value & 0xFF, radix: 16)
+            scalar.invalidByte.map { "\\x" + String($0, radix: 16) }
+                ?? String(scalar).withInvisibleCharactersEscaped
         }.joined()
     }
 
@@ -27,31 +25,34 @@ extension String {
         return width < 0 ? self + gap : gap + self
     }
 
-    /// Whether the whole text looks like a cluster's secret key, or like most of one.
+    /// Whether the whole text looks like a cluster's secret key, or like several.
+    package var looksLikeSecretKey: Bool { digitsIfHexadecimal >= Self.keyDigits.lowerBound }
+
+    /// How many hexadecimal digits a long text consists of, or 0 if it has other characters.
     ///
     /// Spaces, colons, hyphens and quotation marks are ignored, because people copy them along with
     /// a key.
-    package var looksLikeSecretKey: Bool {
-        guard utf8.count >= Self.minimumKeyDigits else { return false }
+    private var digitsIfHexadecimal: Int {
+        guard utf8.count >= Self.keyDigits.lowerBound else { return 0 }
         let digits = utf8.filter { !" :-\"'\t\r\n".utf8.contains($0) }
-        return digits.count >= Self.minimumKeyDigits && digits.allSatisfy(\.isHexadecimalDigit)
+        return digits.allSatisfy(\.isHexadecimalDigit) ? digits.count : 0
     }
 
     /// How many consecutive hexadecimal digits it takes for a text to count as a secret key.
     ///
-    /// A key has 64 digits. This threshold also catches a key that is slightly cut off, but not a
-    /// UUID or a commit hash.
-    private static let minimumKeyDigits = 48
+    /// A key has 64 digits. The range also catches a key that is slightly cut off or has a few
+    /// digits attached, but no token or hash of another usual length, such as 48, 56, 96 or 128.
+    private static let keyDigits = 57...72
 
     private static let keyPlaceholder = "(a key)"
 
     /// The text with everything that looks like a secret key replaced by a placeholder.
     ///
     /// A component of a path is not treated as a key, because Docker names its volumes with 64
-    /// hexadecimal digits.
+    /// hexadecimal digits. Nor is the digest of an image, which follows `sha256:`.
     package var withKeysRedacted: String {
         // Every log line comes through here, and hardly any has enough digits for a key.
-        guard utf8.count(where: { $0.isHexadecimalDigit }) >= Self.minimumKeyDigits else {
+        guard utf8.count(where: { $0.isHexadecimalDigit }) >= Self.keyDigits.lowerBound else {
             return self
         }
         var shown: [UInt8] = []
@@ -60,13 +61,19 @@ extension String {
             let digits = rest.prefix(while: \.isHexadecimalDigit)
             rest = rest.dropFirst(digits.count)
             let isInPath = shown.last == UInt8(ascii: "/") || rest.first == UInt8(ascii: "/")
-            let isHidden = digits.count >= Self.minimumKeyDigits && !isInPath
+            let isDigest = shown.suffix(7).elementsEqual("sha256:".utf8)
+            let isHidden = Self.keyDigits.contains(digits.count) && !isInPath && !isDigest
             shown += isHidden ? Array(Self.keyPlaceholder.utf8) : Array(digits)
             shown += rest.prefix(1)
             rest = rest.dropFirst()
         }
         return String(decoding: shown, as: UTF8.self)
     }
+}
+
+extension Unicode.Scalar {
+    /// The byte that is not valid UTF-8, if RaftPOSIX has mapped one to this scalar.
+    var invalidByte: UInt8? { 0x10FF80...0x10FFFF ~= value ? UInt8(value & 0xFF) : nil }
 }
 
 extension UInt8 {

@@ -234,6 +234,39 @@ struct SetupPlanTests {
         }
     }
 
+    @Test("a changed token is shown before and after, but the cluster's key is not")
+    func changedToken() throws {
+        let (key, old, new) = ("ab", "cd", "ef")
+        func long(_ digits: String) -> String { String(repeating: digits, count: 32) }
+        func files(_ token: String) throws -> SharedClusterFiles {
+            SharedClusterFiles(
+                clusterFileText: "{}", keyFileText: long(key) + "\n",
+                service: try ServiceDefinition(["--", "app", long(token)]))
+        }
+        func shown(_ from: String, _ to: String) throws -> [String] {
+            try files(to).differences(from: files(from)).map { $0.printable.filter { $0 != "'" } }
+        }
+        #expect(
+            try shown(old, new) == ["Removed: -- app \(long(old))", "Added: -- app \(long(new))"])
+        #expect(try shown(old, key).last == "Added: -- app (a key)")
+    }
+
+    @Test("the command that init advises after a failed check sets that very check")
+    func pastedAdvice() throws {
+        let token = String(repeating: "3fa9", count: 16)
+        let checks = [
+            "curl -H 'X: \(token)' a", "# it's\nprintf '%s\\n' \(token)\n\n",
+            "a\tb\u{1B}7\u{A0}\\c",
+        ]
+        for check in checks {
+            let service = try ServiceDefinition(
+                ["--floating-ip", "10.0.1.9", "--check-command", check])
+            let advice = try #require(service.adviceAfterFailedCheck(cluster: "web")).printable
+            let pasted = try #require(advice.split(separator: "web --check-command ").last)
+            #expect(try CompletedProcess("sh", ["-c", "printf %s \(pasted)"]).output == check)
+        }
+    }
+
     @Test(
         "setup skips the trial run of a new health check if the check could not pass on this machine"
     )

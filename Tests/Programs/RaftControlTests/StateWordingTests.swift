@@ -92,7 +92,11 @@ struct StateWordingTests {
         }
         for view in try faultyViews().prefix(300) {
             let lines = view.tableLines(plain, width: width)
-            #expect(lines.filter { $0.count > width } == [])
+            // A command gets a line of its own, however long it is.
+            let commands = view.verdict.commandLines
+            #expect(
+                lines.filter { $0.count > width && !commands.contains(String($0.dropFirst(2))) }
+                    == [])
             let optional: Set<Substring> = view.leaderReport == nil ? [] : ["VOTE", "LEADER"]
             #expect(words(lines).union(optional) == words(view.tableLines(plain)).union(optional))
             let painted = view.tableLines(TextPainter(isOn: true), width: width)

@@ -117,6 +117,13 @@ struct AdviceTests {
             ])
     }
 
+    @Test("commands that a pipe joins count as one line, which a terminal must not wrap")
+    func commandLines() throws {
+        var view = try installedView(of: 4, servingView().reports)
+        view.configuration = try cluster(of: 4).digest
+        #expect(view.verdict.commandLines.contains("raftctl invite demo | ssh db4 raftctl join"))
+    }
+
     @Test("a removed machine is told to leave, unless a member's file lists it again")
     func removal() throws {
         var reports = try servingView().reports

@@ -87,15 +87,21 @@ struct PrintableTextTests {
         arguments: [
             ("KEY", "(a key)"), ("KEY\r\n", "(a key)"), ("\"KEY\"", "(a key)"),
             ("01234567 KEY", "(a key)"), ("found KEY!", "found (a key)!"),
-            ("key=KEY", "key=(a key)"), ("/volumes/KEY/_data", "/volumes/KEY/_data"),
+            ("key=KEY", "key=(a key)"), ("app@sha256:KEY", "app@sha256:KEY"),
+            ("/volumes/KEY/_data", "/volumes/KEY/_data"),
         ])
     func keys(_ text: String, _ printed: String) {
-        for key in [Self.key, Self.key.uppercased(), String(Self.key.dropLast(16))] {
+        for key in [Self.key, Self.key.uppercased(), String(Self.key.dropLast(7))] {
             let text = text.with(key)
             let printed = printed.with(key)
             #expect(text.printable == printed)
         }
-        #expect(String(Self.key.dropLast(17)).printable == Self.key.dropLast(17), "a hash, say")
+    }
+
+    @Test("a hash or token that cannot be a key is shown", arguments: [40, 48, 56, 96, 128])
+    func otherTokens(digits: Int) {
+        let token = String((Self.key + Self.key).prefix(digits))
+        for text in [token, "found \(token)"] { #expect(text.printable == text) }
     }
 }
 

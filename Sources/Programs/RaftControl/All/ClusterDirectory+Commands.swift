@@ -51,22 +51,27 @@ extension ClusterDirectory {
         let isTerminal = context.console.isTerminal
         let outcomes = try runConcurrently(context) { context in
             let client = try context.makeClient()
-            let checklist = try context.checkCluster(client, isForTerminal: isTerminal).checklist
-            return (checklist, client.configuration.peers.indices.map(client.address))
+            let (verdict, _, checklist) = try context.checkCluster(
+                client, isForTerminal: isTerminal)
+            let addresses = client.configuration.peers.indices.map(client.address)
+            return (checklist: checklist, addresses: addresses, commands: verdict.commandLines)
         }
         var checklist = Checklist()
         for problem in problems + outcomes.compactMap(\.problem) {
             checklist.addLine(.bad, problem)
         }
         for outcome in outcomes {
-            if let own = outcome.value?.0 { checklist.add(summaryOf: own, outcome.cluster.name) }
+            guard let own = outcome.value?.checklist else { continue }
+            checklist.add(summaryOf: own, outcome.cluster.name)
         }
         let placement = PlacementCheck(
             outcomes.map {
-                PlacementCheck.ClusterPlacement($0.cluster, resolved: $0.value?.1 ?? [])
+                PlacementCheck.ClusterPlacement($0.cluster, resolved: $0.value?.addresses ?? [])
             })
         for (mark, text) in placement.findings { checklist.addLine(mark, text) }
-        try context.console.write(lines: checklist.lines.wrapped(to: context.console.width))
+        let commands = outcomes.flatMap { $0.value?.commands ?? [] }
+        try context.console.write(
+            lines: checklist.lines.wrapped(to: context.console.width, keepingWhole: commands))
         return checklist.hasPassed ? .done : .no
     }
 

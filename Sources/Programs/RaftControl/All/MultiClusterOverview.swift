@@ -61,7 +61,8 @@ struct MultiClusterOverview {
             guard verdict.problems.contains(where: { $0.code != .drained }) else { return [] }
             return verdict.lines(paint, prefix: "\(row.cluster.name): ")
         }
+        let commands = rows.flatMap(\.view.verdict.commandLines)
         return table.lines(paint, width: width)
-            + (verdicts.isEmpty ? [] : [""] + verdicts.wrapped(to: width))
+            + (verdicts.isEmpty ? [] : [""] + verdicts.wrapped(to: width, keepingWhole: commands))
     }
 }

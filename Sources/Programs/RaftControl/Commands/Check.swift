@@ -37,7 +37,7 @@ extension Command {
         try context.write(
             json: verdict.json(unfinishedTests: unfinished) + "\n",
             lines: checklist.lines.wrapped(
-                to: context.console.width, keepingWhole: verdict.scriptCommands))
+                to: context.console.width, keepingWhole: verdict.commandLines))
         return verdict.passesCheck ? .done : .no
     }
 }

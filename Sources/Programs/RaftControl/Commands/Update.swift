@@ -409,7 +409,7 @@ extension ParsedArguments {
     fileprivate var changedSettings: [String] {
         let flags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
         let command = trailingArguments.map { ["--"] + $0 } ?? []
-        return (reconstructedArguments(for: flags) + command).map(\.shellQuoted)
+        return (reconstructedArguments(for: flags) + command).map(\.quotedForPasting)
     }
 
     /// The names that were given to `--without`, with any leading dashes removed.

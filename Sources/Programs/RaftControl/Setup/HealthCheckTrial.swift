@@ -122,6 +122,6 @@ extension ServiceDefinition {
             + "and in /etc/sysctl.d/raft.conf, and restart the server. "
             + "If it still cannot run before the address exists, run init without "
             + "--check-command and --check-on. Once the server runs on every machine, run: "
-            + "raftctl update \(cluster) --check-command \(check.shellQuoted)"
+            + "raftctl update \(cluster) --check-command \(check.quotedForPasting)"
     }
 }

@@ -33,13 +33,27 @@ struct SharedClusterFiles: Equatable {
     func differences(from old: SharedClusterFiles) -> [String] {
         let moves = moves(since: old)
         let old = old.applying(moves)
-        let oldSettings = old.shellArguments + ClusterFileEditor(old.clusterFileText).otherSettings
-        let newSettings = shellArguments + ClusterFileEditor(clusterFileText).otherSettings
+        let keys = [keyFileText, old.keyFileText].compactMap(\.self).joined(separator: "\n")
+        let oldSettings = old.settings(hidingKeysOf: keys)
+        let newSettings = settings(hidingKeysOf: keys)
         let (oldSet, newSet) = (Set(oldSettings), Set(newSettings))
         return moves.map { "Moved: \($0.old.host) to \($0.new.host)" }
             + oldSettings.filter { !newSet.contains($0) }.map { "Removed: \($0)" }
             + newSettings.filter { !oldSet.contains($0) }.map { "Added: \($0)" }
             + (keyFileText == old.keyFileText ? [] : ["Replaced: the key file"])
+    }
+
+    /// Returns the settings in a form in which a message hides these keys, but no other token.
+    ///
+    /// Otherwise a changed token would read `(a key)` both before and after.
+    private func settings(hidingKeysOf keyFile: String) -> [String] {
+        let keys = keyFile.lowercased().split { !$0.isHexDigit }.map(String.init)
+            .filter(\.looksLikeSecretKey)
+        let arguments = shellArguments.map { argument in
+            let hasKey = keys.contains { argument.lowercased().contains(text: $0) }
+            return hasKey ? argument : argument.withLongTokensSplit
+        }
+        return arguments + ClusterFileEditor(clusterFileText).otherSettings
     }
 
     fileprivate func write(to json: inout JSONWriter) {

@@ -25,7 +25,7 @@ extension ClusterView {
         }
         var table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
-            rows: peers.map { $0.stateTableRow(columns, verdict) })
+            rows: peers.map { $0.stateTableRow(columns, verdict) }, commands: verdict.commandLines)
         table.removeColumns(unremarkableColumns, toFit: width)
         // Only `raftctl history` can distinguish a hand-over after a failure from any other
         // hand-over.
@@ -43,7 +43,7 @@ extension ClusterView {
         let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(
-                to: width, keepingWhole: verdict.scriptCommands)
+                to: width, keepingWhole: table.commands + [history])
     }
 
     /// The groups of columns that show nothing unusual, beginning with the least useful.

@@ -169,13 +169,15 @@ struct MembersStatus {
     ///
     /// It is `nil` if a member has the same file, because the machine is then being added again.
     private var removalNotice: String? {
+        guard !removedPeers.isEmpty else { return nil }
+        return ClusterView(of: [], in: file).verdict.text(of: Finding(.removed, removedPeers))
+    }
+
+    private var removedPeers: [NodeID] {
         let sameFile = reports.filter {
             $0.digest.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) == nil
         }
-        guard hasMajority, !sameFile.isEmpty, sameFile.allSatisfy(isRemovedButListed) else {
-            return nil
-        }
-        return ClusterView(of: [], in: file).verdict.text(of: Finding(.removed, sameFile.map(\.id)))
+        return hasMajority && sameFile.allSatisfy(isRemovedButListed) ? sameFile.map(\.id) : []
     }
 
     private func isRemovedButListed(_ report: MembersReport) -> Bool {
@@ -193,10 +195,12 @@ struct MembersStatus {
         guard record != nil, !new.isEmpty, ClusterView(of: [], in: file).isInstalled else {
             return ["check \(checks)"]
         }
-        return new.map { id in
-            "\(machineName(id)) has not joined yet, so run: raftctl invite \(file.cluster.shellQuoted) | "
-                + "ssh \(machines.name(of: id).shellQuoted) raftctl join"
-        } + ["if that does not help, check \(checks)"]
+        return new.map { "\(machineName($0)) has not joined yet, so run: \(invitation(of: $0))" }
+            + ["if that does not help, check \(checks)"]
+    }
+
+    private func invitation(of id: NodeID) -> String {
+        "raftctl invite \(file.cluster.shellQuoted) | ssh \(machines.name(of: id).shellQuoted) raftctl join"
     }
 
     private var reasonsRecordIsMissing: [String] {
@@ -341,7 +345,17 @@ struct MembersStatus {
         let advice = adviceForSilentMachines.map { paint($0, .doubtful) }
         let reasons = removalNotice.map { [paint($0, .doubtful)] } ?? waits + advice
         let summary = waits.isEmpty ? remarks + advice + [done] : present + reasons
-        return table.lines(paint, width: width) + [""] + summary.wrapped(to: width)
+        return table.lines(paint, width: width) + [""]
+            + summary.wrapped(to: width, keepingWhole: commandLines)
+    }
+
+    /// The command lines that the sentences below the table may have.
+    private var commandLines: [String] {
+        let findings =
+            ForeignPeer.foreignPeerFindings(reports.map { ($0.id, $0.foreignPeer) })
+            + [Finding(.removed, removedPeers)]
+        let verdict = ClusterView(of: states, in: file).verdict
+        return desiredMembers.map(invitation) + findings.flatMap(verdict.commandLines(of:))
     }
 
     /// The output of `raftctl members --json`.

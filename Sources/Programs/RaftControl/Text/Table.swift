@@ -20,6 +20,9 @@ struct Table {
     var columns: [(title: String, isNumber: Bool)]
     var rows: [[Cell]]
 
+    /// The command lines that the cells may have, which are not wrapped.
+    var commands: [String] = []
+
     /// Removes the columns with these titles, but keeps any note that runs across them.
     mutating func removeColumns(_ titles: [String]) {
         for index in columns.indices.reversed() where titles.contains(columns[index].title) {
@@ -69,14 +72,15 @@ struct Table {
         let wrapsEdge = room < naturalWidths[count - 1]
         let upper = all.flatMap { row -> [[Cell]] in
             guard wrapsEdge, row.count == columns.count else { return [Array(row.prefix(count))] }
-            return row.prefix(count).wrappingLastCell(to: room)
+            return row.prefix(count).wrappingLastCell(to: room, keepingWhole: commands)
         }
         let top = Table(columns: Array(columns.prefix(count)), rows: [])
         let lines = upper.map { top.renderRow($0, widths, paint) }
         guard count < columns.count else { return lines }
         let rest = Table(
             columns: [columns[0]] + columns.dropFirst(count),
-            rows: rows.filter { $0.count > count }.map { [$0[0]] + $0.dropFirst(count) })
+            rows: rows.filter { $0.count > count }.map { [$0[0]] + $0.dropFirst(count) },
+            commands: commands)
         return lines + [""] + rest.lines(paint, width: width)
     }
 
@@ -105,10 +109,13 @@ extension ArraySlice<Table.Cell> {
     /// line.
     ///
     /// The other cells appear only in the first of these rows.
-    fileprivate func wrappingLastCell(to width: Int) -> [[Table.Cell]] {
+    fileprivate func wrappingLastCell(to width: Int, keepingWhole commands: [String])
+        -> [[Table.Cell]]
+    {
         guard let last else { return [] }
         let blanks = [Table.Cell](repeating: "", count: count - 1)
-        return last.text.wrapped(to: width).enumerated().map { index, text in
+        let lines = last.text.wrapped(to: width, keepingWhole: commands)
+        return lines.enumerated().map { index, text in
             (index == 0 ? Array(dropLast()) : blanks) + [Table.Cell(text, last.colour)]
         }
     }

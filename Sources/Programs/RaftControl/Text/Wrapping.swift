@@ -16,36 +16,34 @@ extension String {
     /// Wraps the text at spaces to the given width, and puts `indent` before each line after the
     /// first.
     ///
-    /// A word that is longer than a line is not split, so that a path can still be copied.
-    func wrapped(to width: Int, indent: String = "") -> [String] {
+    /// A word that is longer than a line is not split, so that a path can still be copied. Nor is
+    /// any of the `commands`, because its first half alone could do something else.
+    func wrapped(to width: Int, indent: String = "", keepingWhole commands: [String] = [])
+        -> [String]
+    {
         guard visibleWidth > width else { return [self] }
+        let unbreakableSpace = "\u{0}"
+        let text = commands.sorted { $0.count > $1.count }.reduce(self) {
+            $0.replacing(text: $1, with: $1.replacing(text: " ", with: unbreakableSpace))
+        }
         var lines: [String] = []
-        for word in split(separator: " " as Character).map(String.init) {
+        for word in text.split(separator: " " as Character).map(String.init) {
             if let last = lines.last, last.visibleWidth + 1 + word.visibleWidth <= width {
                 lines[lines.count - 1] += " " + word
             } else {
                 lines.append(lines.isEmpty ? word : indent + word)
             }
         }
-        return lines
+        return lines.map { $0.replacing(text: unbreakableSpace, with: " ") }
     }
 }
 
 extension [String] {
     /// Wraps each string to the width of the terminal, and indents the continuation lines.
     ///
-    /// If `width` is `nil`, as it is for a pipe, the strings are returned unchanged. Each of the
-    /// `commands` stays on one line, because its first half alone could do something else.
+    /// If `width` is `nil`, as it is for a pipe, the strings are returned unchanged.
     func wrapped(to width: Int?, keepingWhole commands: [String] = []) -> [String] {
         guard let width else { return self }
-        let unbreakableSpace = "\u{0}"
-        let longestFirst = commands.sorted { $0.count > $1.count }
-        return flatMap { text in
-            let joined = longestFirst.reduce(text) {
-                $0.replacing(text: $1, with: $1.replacing(text: " ", with: unbreakableSpace))
-            }
-            return joined.wrapped(to: width, indent: "  ")
-                .map { $0.replacing(text: unbreakableSpace, with: " ") }
-        }
+        return flatMap { $0.wrapped(to: width, indent: "  ", keepingWhole: commands) }
     }
 }

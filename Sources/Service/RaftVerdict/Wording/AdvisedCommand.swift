@@ -74,7 +74,8 @@ package struct AdvisedCommand: Hashable, Sendable {
             case .journalctl: "journalctl"
             case .script(let path): path
             }
-        let line = ([name] + words(selecting: options).map(\.shellQuoted)).joined(separator: " ")
+        let line = ([name] + words(selecting: options).map(\.quotedForPasting)).joined(
+            separator: " ")
         guard case .remote(let host) = machine else { return line }
         return "ssh \(host.shellQuoted) \(line)"
     }

@@ -14,7 +14,7 @@ extension CommandReport {
         case .obstructed: reason?.printable
         case .failsRepeatedly: repeatedFailureDescription
         case .exited:
-            unitFailureInWords.map { "\($0.description): see journalctl -u \($0.unit.shellQuoted)" }
+            unitFailureInWords.map { "\($0.description): see \(unitJournalCommand ?? "")" }
                 ?? exitDescription + reasonSuffix
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)"
         case .failsCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
@@ -80,6 +80,11 @@ extension CommandReport {
             return (lastStatus.map { "\(failed) with status \($0)" } ?? failed, unit)
         }
         return (exits > 1 ? "\(event) (\(exits) failures in all)" : event, unit)
+    }
+
+    /// The command that shows why a systemd unit of the service has ended, if one has.
+    var unitJournalCommand: String? {
+        unitFailureInWords.map { "journalctl -u \($0.unit.shellQuoted)" }
     }
 
     /// A description of how the service's last run ended, such as `exited with status 1`.

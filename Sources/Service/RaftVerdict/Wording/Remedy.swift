@@ -25,6 +25,15 @@ package struct Remedy: Hashable, Sendable {
         }
     }
 
+    /// Returns each command as it is printed, together with those that `|` or `&&` joins to it.
+    func commandLines(for view: ClusterView) -> [String] {
+        let runs = parts.split { part in
+            guard case .words(let words) = part else { return false }
+            return !["", " | ", " && "].contains(words)
+        }
+        return runs.map { Remedy(parts: Array($0)).text(for: view) }.filter { !$0.isEmpty }
+    }
+
     package func text(for view: ClusterView) -> String {
         parts.map { part in
             switch part {

@@ -46,13 +46,13 @@ extension Verdict {
         return sentence.isPostponed ? "wait until the pause has ended; after that, \(text)" : text
     }
 
-    /// The commands in the messages of the findings, if the cluster is one of `run-cluster.sh`.
-    package var scriptCommands: [String] {
-        guard view.script != nil || view.launchScript != nil else { return [] }
-        return findings.flatMap { sentence(for: $0).remedy.parts }.compactMap { part in
-            guard case .command(let command) = part else { return nil }
-            return view.text(of: command)
-        }
+    /// The command lines in the messages about this cluster, which a terminal must not wrap.
+    package var commandLines: [String] {
+        findings.flatMap(commandLines(of:)) + view.reports.compactMap(\.command?.unitJournalCommand)
+    }
+
+    package func commandLines(of finding: Finding) -> [String] {
+        sentence(for: finding).remedy.commandLines(for: view)
     }
 
     /// Returns the message for a finding as a single line, with the cause followed by the remedy.
