@@ -114,6 +114,19 @@ package struct NameResolver {
         found(address).filter { book.floatingHosts.contains($0.host) }
     }
 
+    /// Like ``failure(of:)``, but with advice if the name leads to a floating address.
+    ///
+    /// Use it only if no address is remembered. The name may then never have worked, and the likely
+    /// mistake is a `--floating-ip` that belongs to a machine.
+    package func failureWithAdvice(of address: PeerAddress) -> ResolveError? {
+        guard let failure = failure(of: address) else { return nil }
+        guard !floatingAddresses(of: address).isEmpty else { return failure }
+        let advice =
+            "if that is the address of \(address.host), choose a --floating-ip that no machine "
+            + "has, and otherwise put the name into /etc/hosts"
+        return ResolveError(host: failure.host, reason: "\(failure.reason); \(advice)")
+    }
+
     /// Returns why a name has no ``resolvedAddresses(of:)``, or `nil` if it has some.
     package func failure(of address: PeerAddress) -> ResolveError? {
         guard resolvedAddresses(of: address).isEmpty else { return nil }

@@ -28,7 +28,8 @@ struct TextFile {
         } catch {
             let found =
                 switch error.number {
-                case .notFound: "no such file; \(path.pathWarning ?? advice)"
+                case .notFound:
+                    "no such file; \(path.pathWarning(where: FileUtilities.exists) ?? advice)"
                 case .accessDenied: "permission denied" + (remedy.map { "; \($0)" } ?? "")
                 case .isADirectory: "it is a directory"
                 case _: "cannot be read: \(error.number)"

@@ -60,7 +60,7 @@ struct ListenAddressSearch {
         let lookUp = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try resolver.addressFinder(listeningAs: configuration.peer(id)?.address)
         }
-        if lookUp(ownAddress).isEmpty, let failure = resolver.failure(of: ownAddress) {
+        if lookUp(ownAddress).isEmpty, let failure = resolver.failureWithAdvice(of: ownAddress) {
             guard resolver.isPending(ownAddress) else { throw .unknownAddress(failure) }
             return nil
         }

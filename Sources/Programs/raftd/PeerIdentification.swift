@@ -33,7 +33,12 @@ extension ClusterConfiguration {
         }
         if let owner, local.isEmpty { return owner.id }
         guard owner == nil, local.count == 1 else {
-            let problems = addressProblems { $0.address.literal.map { [$0] } ?? [] }
+            let floating = peers.map(\.address).filter { name in
+                resolver.floatingAddresses(of: name).contains { $0.isLocal(among: ownAddresses) }
+            }
+            let problems =
+                floating.compactMap { resolver.failureWithAdvice(of: $0)?.description }
+                + addressProblems { $0.address.literal.map { [$0] } ?? [] }
             throw PeerIdentificationError(
                 path: path, owner: owner, localPeers: local, problems: problems,
                 script: local.count == peers.count ? Self.launchScript(forFile: path) : nil)

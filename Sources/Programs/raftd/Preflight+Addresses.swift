@@ -43,13 +43,9 @@ extension Preflight {
             report.add(
                 .doubtful,
                 "\(subject): \(failure); using \(address.hostText), where it last answered")
-        case (nil, let failure):
-            let advice =
-                resolver.floatingAddresses(of: peer.address).isEmpty
-                ? ""
-                : "; if that is the address of \(subject), choose a --floating-ip that no machine "
-                    + "has, and otherwise put the name into /etc/hosts"
-            report.add(.bad, "\(subject): \(failure?.description ?? "")\(advice)")
+        case (nil, _):
+            let failure = resolver.failureWithAdvice(of: peer.address)
+            report.add(.bad, "\(subject): \(failure?.description ?? "")")
         }
     }
 

@@ -111,15 +111,10 @@ struct RunOptions {
         addressBook = AddressBook(in: options.directory, for: service)
         options.floatingHosts = addressBook.floatingHosts
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
-        if let problem = options.directory.pathWarning, !FileUtilities.exists(options.directory) {
+        if let problem = options.directory.pathWarning(where: FileUtilities.exists) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
         }
-        toleratedErrors =
-            configuration.warnings
-            + [configurationPath, options.directory, options.keyFile].compactMap(\.self).compactMap
-        { configurationPath in
-            configurationPath.pathWarning.map { "\(configurationPath.printable): \($0)" }
-        }
+        toleratedErrors = configuration.warnings
         let mayEscape =
             !givenService.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         let capabilityWarning = mayEscape ? "raftd \(Self.missingKillCapabilityWarning)" : nil

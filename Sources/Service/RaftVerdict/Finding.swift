@@ -38,6 +38,9 @@ package struct Finding: Hashable, Sendable {
     /// peer.
     package internal(set) var holdsRollout: Bool
 
+    /// Whether a cut path lies between peers that ignore each other because their files differ.
+    var isCausedByFiles = false
+
     package init(_ code: Code, _ peers: [NodeID] = [], detail: String = "") {
         self.code = code
         self.peers = peers

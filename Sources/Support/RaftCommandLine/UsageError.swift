@@ -63,16 +63,20 @@ extension String {
     /// are not expanded after `--data-dir=`, inside quotes, in a file, or under systemd. Docker
     /// keeps the quotation marks around a value in an environment file. A script with Windows line
     /// endings adds a carriage return to the last word of a line.
-    package var pathWarning: String? {
+    ///
+    /// However odd a name is, it is no mistake if `exists` finds a file or directory with it.
+    package func pathWarning(where exists: (String) -> Bool) -> String? {
+        guard !exists(self) else { return nil }
         if looksLikeSecretKey { return "this is a key, not a path" }
-        if let part = unexpandedShellSyntax {
+        let parent = indices.last { self[$0] == "/" && exists(String(self[...$0])) }
+        if let part = String(self[(parent ?? startIndex)...]).unexpandedShellSyntax {
             return "no shell replaced \(part); write the whole path"
         }
         guard let first, let last else { return nil }
         if count > 1, first == last, "\"'".contains(first) {
             return "the quotation marks are part of the name; leave them out"
         }
-        guard first.isWhitespace || last.isWhitespace else { return nil }
+        guard (first.isWhitespace && parent == nil) || last.isWhitespace else { return nil }
         return
             "white space at its \(last.isWhitespace ? "end" : "start") belongs to the name; leave it out"
     }

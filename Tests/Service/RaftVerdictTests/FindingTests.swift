@@ -270,7 +270,104 @@ struct FindingTests {
         }
         #expect(checkAndReadiness(view) == [true, true])
         #expect(
-            view.texts.map { $0.contains("no way back") } == (earlier == 1 ? [true] : []))
+            view.texts.count { $0.contains("no way back") } == (earlier == 1 ? 1 : 0))
+    }
+
+    private func versions(_ peers: String?..., client: String) throws -> ClusterView {
+        var view = try servingView { for index in 0...2 { $0[index].version = peers[index] } }
+        view.clientVersion = client
+        return view
+    }
+
+    @Test("a peer that is older than another peer or the client draws a warning that fails nothing")
+    func otherVersion() throws {
+        let remedy =
+            ": install the same version everywhere, and restart raftd on one machine at a time"
+        let mixed = try versions("0.9.5", "0.10.0", "0.10.0", client: "0.9.5")
+        #expect(mixed.texts == ["peer 1 runs version 0.9.5, but peers 2 and 3 run 0.10.0" + remedy])
+        #expect(mixed.verdict.severity == .warning && checkAndReadiness(mixed) == [true, true])
+        #expect(
+            try versions("0.9.5", "0.9.5", nil, client: "0.10.0").texts
+                == ["peers 1 and 2 run version 0.9.5, but this raftctl is 0.10.0" + remedy])
+        #expect(try versions("0.10.0", "0.10.0", nil, client: "0.9.5").texts == [])
+    }
+
+    @Test("a peer that refuses a file is told to restart only if it is older")
+    func refusalOfOlderPeer() throws {
+        let view = try versions("0.9.5", "0.10.0", "0.10.0", client: "0.10.0")
+        for (ids, remedy) in [([peer1], "restart raftd"), ([peer1, peer2], "and reload")] {
+            let refusing = view.withModifiedReports {
+                if ids.contains($0.id) { $0.reloadError = "x" }
+            }
+            #expect(refusing.texts.first?.hasSuffix(remedy) == true)
+        }
+    }
+
+    @Test(
+        "raftctl check fails once a run's check fails after the start period, and shows the error")
+    func overdueCheck() throws {
+        for isOverdue in [false, true] {
+            let view = try servingView {
+                $0[0].command?.isUnchecked = true
+                $0[0].command?.uncountedCheckError = ServiceError("exited", checkOutput: "403")
+                $0[0].command?.isCheckOverdue = isOverdue
+            }
+            #expect(view.codes == [.unchecked] && checkAndReadiness(view) == [!isOverdue, false])
+            #expect(view.texts[0].contains("(exited: 403)"))
+        }
+    }
+
+    @Test("a command that waits shows the check's error once, and a new one after some seconds")
+    func checkErrorLines() throws {
+        var narrator = CheckErrorNarrator()
+        let rows: [(second: UInt64, output: String, isShown: Bool)] = [
+            (0, "a", false), (1, "a", true), (2, "b", false), (7, "a", false), (8, "b", true),
+        ]
+        for (second, output, isShown) in rows {
+            let view = try servingView {
+                $0[0].command?.timeInState = .seconds(second)
+                $0[0].command?.uncountedCheckError = ServiceError("exited", checkOutput: output)
+            }
+            let line = narrator.newLine(
+                about: view.reports[0], in: view, at: instant(second * 1_000))
+            let expected = "the health check has not passed on peer 1: it exited: \(output)"
+            #expect(line == (isShown ? expected : nil))
+        }
+    }
+
+    @Test("peers that list different ids explain a cut path only if they have no record")
+    func threeListsOfPeers() throws {
+        for hasRecord in [false, true] {
+            let view = try servingView { reports in
+                let ids = reports.map(\.id)
+                for index in 0...2 {
+                    let header = reports[index].configuration?.membershipHeader
+                    reports[index].configuration = ConfigurationDigest(
+                        Membership(ids + [NodeID(UInt64(10 + index))]), Timing(), layout: [])
+                    reports[index].configuration?.membershipHeader = hasRecord ? header : nil
+                    reports[index].silentMembers = ids.filter { $0 != ids[index] }
+                }
+            }
+            #expect(
+                view.codes.contains(.awaitsReload) && view.codes.contains(.pathCut) == hasRecord)
+        }
+    }
+
+    @Test("if all three peers differ in their timing, no firewall is blamed")
+    func threeTimings() throws {
+        let view = try servingView { reports in
+            for index in 1...2 {
+                let timing = Timing(shortestTimeout: .seconds(index))
+                let header = reports[index].configuration?.membershipHeader
+                reports[index].configuration = ConfigurationDigest(
+                    Membership(reports[index].members), timing, layout: [])
+                reports[index].configuration?.membershipHeader = header
+            }
+            for index in 0...2 {
+                reports[index].silentMembers = reports.map(\.id).filter { $0 != reports[index].id }
+            }
+        }
+        #expect(view.codes.contains(.otherTiming) && !view.codes.contains(.pathCut))
     }
 
     @Test(

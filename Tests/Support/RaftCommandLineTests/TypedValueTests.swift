@@ -62,7 +62,18 @@ struct TypedValueTests {
             ("a.json", nil), ("/a b/c~", nil), ("~lock.json", nil), ("/c/$", nil), ("$5/a", nil),
             ("", nil), ("\"", nil),
         ])
-    func paths(_ path: String, _ warning: String?) { #expect(path.pathWarning == warning) }
+    func paths(_ path: String, _ warning: String?) {
+        #expect(path.pathWarning { _ in false } == warning)
+    }
+
+    @Test("an odd name is no mistake in the part of a path that exists")
+    func existingPaths() {
+        let exists: (String) -> Bool = ["/", "/a$b/", "/a$b/~", "~old/", " c/"].contains
+        for path in ["/a$b/new", "/a$b/~", "~old/new", " c/new"] {
+            #expect(path.pathWarning(where: exists) == nil)
+        }
+        #expect("/a$b/$ID".pathWarning(where: exists)?.hasPrefix("no shell replaced $ID") == true)
+    }
 }
 
 @Suite("Printable text")

@@ -117,7 +117,9 @@ extension ClusterView {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others
             let isFault = spareVoterCount == 0 || ids.contains { $0 == leaderReport?.id }
-            findings.append(Finding(.pathCut, ids).escalatedToFault(if: isFault))
+            var finding = Finding(.pathCut, ids).escalatedToFault(if: isFault)
+            finding.isCausedByFiles = others.compactMap(report(of:)).allSatisfy(worst.rejectsFile)
+            findings.append(finding)
             remaining.removeAll { $0.id == worst.id }
         }
         return findings
@@ -125,6 +127,15 @@ extension ClusterView {
 }
 
 extension StateReport {
+    /// Returns whether this peer drops another one's datagrams because of its cluster file.
+    ///
+    /// Different ids do no harm once a membership record says who the members are.
+    fileprivate func rejectsFile(of other: StateReport) -> Bool {
+        guard let own = configuration, let theirs = other.configuration else { return false }
+        let hasRecord = [own, theirs].contains { $0.membershipHeader?.clusterID != nil }
+        return !own.hasSameTiming(as: theirs) || (!own.hasSameIDs(as: theirs) && !hasRecord)
+    }
+
     /// Whether the peer is willing to become the leader.
     ///
     /// It is unwilling if it is drained, has priority 0, or cannot serve at the floating IP

@@ -180,7 +180,10 @@ extension Wording {
         if let remedy = remedy(ofFirstAmong: Self.causesOfAbstention) { return remedy }
         let absent = view.absentMembers
         guard !absent.isEmpty else {
-            return remedy(ofFirstAmong: Self.causesOfSilence) ?? "if that lasts, \(seeLog)"
+            return remedy(ofFirstAmong: Self.causesOfSilence) ?? remedy(ofFirstAmong: [
+                .awaitsReload
+            ])
+                ?? "if that lasts, \(seeLog)"
         }
         if let advice = view.scriptAdvice(toBringBack: absent) { return advice }
         // A peer with an empty disk needs a reply from every other peer, not only from a majority.
@@ -191,6 +194,8 @@ extension Wording {
                 \(view.machines.recoveryWarning(for: view.reports.map(\.id)))
                 """
         }
+        // While the files disagree, the absent peer may be a mistake in this one.
+        if let remedy = remedy(ofFirstAmong: [.awaitsReload]) { return remedy }
         guard let waiting = view.ids(where: { !$0.awaitedPeers.isEmpty }).first else {
             return advice
         }

@@ -7,7 +7,7 @@ internal import RaftWire
 extension Finding.Code {
     /// Some peers reply to the client, but cannot reach each other.
     package static let pathCut = Finding.Code(
-        "pathCut", .warning, causes: [.timingOnOppositeSides, .removalOfEitherEnd]
+        "pathCut", .warning, causes: [.differentFiles, .removalOfEitherEnd]
     ) {
         let first = $0.view.machines.namesJoinedByAnd([$0.peers[0]])
         let others = $0.view.machines.namesJoinedByAnd(Array($0.peers.dropFirst()))
@@ -87,13 +87,9 @@ extension Finding.Code {
 }
 
 extension Finding.Cause {
-    /// Peers with different timings ignore each other, which looks like a cut path.
-    ///
-    /// The timing explains the cut if the first peer and all the peers that it cannot reach are on
-    /// opposite sides of the timing change.
-    fileprivate static let timingOnOppositeSides = Self(codes: [.otherTiming]) { timing, cut in
-        let sides = cut.peers.map(timing.peers.contains)
-        return sides.dropFirst().allSatisfy { $0 != sides[0] }
+    /// Peers may ignore each other because their files differ, which looks like a cut path.
+    fileprivate static let differentFiles = Self(codes: [.otherTiming, .awaitsReload]) {
+        $1.isCausedByFiles
     }
 
     /// The members no longer talk to a removed machine.

@@ -87,16 +87,9 @@ extension RealProcesses {
             let refused = try CompletedProgram(raftd, arguments)
             #expect(refused.exit == .status(64))
             #expect(refused.error == "raftd: --data-dir \(problem) (usage: raftd --help)\n")
-            for part in ["~", "~/raft"] {
-                try LocalFileSystem().makeDirectory(directory.file(part))
-            }
+            try LocalFileSystem().makeDirectory(directory.file("~"))
             let checked = try CompletedProgram(raftd, arguments)
-            #expect(checked.exit == .status(78))
-            #expect(checked.output.contains("✗ \(problem)\n"))
-            let run = try CompletedProgram(
-                "timeout", ["--preserve-status", "1", raftd] + arguments.dropLast())
-            #expect(run.exit == .status(0))
-            #expect(run.error.contains(" warning peer 1: \(problem)\n"))
+            #expect(checked.exit == .status(0), "a name that exists is no mistake")
         }
 
         @Test("without --id, raftd runs as the peer whose address belongs to this machine")
