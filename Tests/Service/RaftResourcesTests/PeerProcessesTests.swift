@@ -34,6 +34,8 @@ struct PeerProcessesTests {
             "ps axo pid,args | grep -F 'a[1]'", "ps -eo cmd= | grep httpd | grep -v $$",
             "[ $(ps ax | grep httpd | wc -l) -gt 1 ]", "ps ax | awk '/httpd/ {n++} END {exit !n}'",
             "grep -qa httpd /proc/[0-9]*/cmdline", "/opt/watch_nginx", "/opt/has httpd",
+            "sudo -u www-data pgrep -f httpd", "runuser -u app -- pgrep -f httpd",
+            "busybox pgrep -f httpd",
         ]
         #expect(checks.filter { !findsPeer($0) } == [])
     }

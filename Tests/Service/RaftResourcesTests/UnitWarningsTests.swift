@@ -255,6 +255,9 @@ struct UnitWarningsTests {
             ("ExecStart=sh -c 'docker run a' | ExecStop=stop", nil, nil),
             ("ExecStart=sh -c 'docker run --rm migrate; server'", nil, nil),
             ("\(Self.oneshot) | ExecStart=docker run --rm job", nil, nil),
+            ("ExecStartPre=docker compose up migrate | ExecStart=server", nil, nil),
+            ("ExecStartPre=docker start -a migrate | ExecStart=server", nil, nil),
+            ("ExecStartPre=docker compose up db -d | ExecStart=server", nil, stop),
         ]
         for (settings, cleanup, expected) in cases {
             let danger = try Self.analysis(settings).certainDanger(cleanup: cleanup)
@@ -270,6 +273,7 @@ struct UnitWarningsTests {
         let always = web + "    restart: always\n"
         let cases: [(arguments: String, file: String, override: String, isCertain: Bool)] = [
             ("-d", always, "", true), ("--build web", always, "", true),
+            ("-d >/dev/null", always, "", true),
             ("--no-deps db", always, "", false), ("", web, always, true),
             ("", always, web + "    restart: 'no'", false),
             ("", always + "    profiles: [debug]", "", false),

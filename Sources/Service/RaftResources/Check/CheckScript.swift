@@ -3,7 +3,11 @@ enum CheckScript {
     /// The programs that run the command in their arguments on the same machine.
     private static let wrappers = [
         "timeout", "env", "nice", "ionice", "nohup", "setsid", "command", "sudo", "systemd-run",
+        "runuser", "busybox",
     ]
+
+    /// The options of those programs whose value looks like a program, as in `sudo -u www-data`.
+    private static let userOptions = ["-u", "--user", "-g", "--group"]
 
     /// Returns the words of each command in order, beginning with the name of its program.
     static func commands(
@@ -19,11 +23,12 @@ enum CheckScript {
     ///
     /// The parser takes the `1` of `2>&1` for a command, which would end a pipeline.
     private static func unwrapped(_ words: [String]) -> [String]? {
-        let command = words.drop { word in
-            wrappers.contains(word.lastPathComponent) || word.first?.isNumber == true
+        let command = zip([""] + words, words).drop { previous, word in
+            userOptions.contains(previous) || wrappers.contains(word.lastPathComponent)
+                || word.first?.isNumber == true
                 || word.hasPrefix("-") || word.allSatisfy(\.isUppercase)
                 || word.contains { $0 == "=" }
-        }
+        }.map(\.1)
         return command.first.map { [$0.lastPathComponent] + command.dropFirst() }
     }
 

@@ -39,7 +39,7 @@ struct ContainerAnalysis {
             startCommand = lasting ?? startCommand
             guard let lasting else { continue }
             let endsInContainer = programs.last { !$0.doesNothing }.flatMap(DockerCommand.init)
-            if !lasting.waitsForContainer || (endsInContainer != nil && !unit.isOneshot) {
+            if lasting.isDetached || (isService && endsInContainer != nil && !unit.isOneshot) {
                 hasLastingContainer = true
             }
         }
@@ -67,7 +67,7 @@ struct ContainerAnalysis {
             return DockerCommand.isRestartPolicy(command.restartPolicy ?? "")
         }
         let outline = project.outline(readFile: readFile)
-        return command.action != .run && outline.hasRestartPolicy(startingOnly: command.containers)
+        return command.action != .run && outline.hasRestartPolicy(startingOnly: command.services)
     }
 
     /// A warning that Docker could start a container by itself when a former leader boots.

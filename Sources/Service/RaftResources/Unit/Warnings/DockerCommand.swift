@@ -21,6 +21,9 @@ struct DockerCommand {
     /// to exit.
     let isWrapped: Bool
 
+    /// Whether the command returns while its container still runs.
+    let isDetached: Bool
+
     private let arguments: DockerArguments
 
     /// Parses a Docker command, or returns `nil` for another program or an irrelevant subcommand
@@ -43,7 +46,14 @@ struct DockerCommand {
         let rest = global.operands.dropFirst().filter {
             action != .start || !["-a", "-ai", "-ia", "--attach"].contains($0)
         }
-        arguments = DockerArguments(rest[...])
+        let arguments = DockerArguments(rest[...])
+        self.arguments = arguments
+        isDetached =
+            switch action {
+            case .start: rest.count == global.operands.count - 1
+            case .up: rest.contains(where: ["-d", "--detach", "--wait"].contains)
+            case .run, .create, .update: !arguments.values(of: "-d", "--detach").isEmpty
+            }
         project = isCompose ? ComposeProject(global, of: command) : nil
         // `/etc/init.d/docker start` starts Docker itself.
         if !isCompose, arguments.operands.isEmpty, action == .start { return nil }
@@ -62,13 +72,16 @@ struct DockerCommand {
         action == .run || action == .create ? arguments.values(of: "--name") : arguments.operands
     }
 
+    /// The services that a Compose command names, without later options and redirections.
+    var services: [String] {
+        arguments.operands.prefix { !$0.contains { $0 == ">" } }.filter { !$0.hasPrefix("-") }
+    }
+
     var startsContainer: Bool { action != .create && action != .update }
 
     /// Whether the command returns only after its container has exited, as when a migration runs
     /// before the service starts.
-    var waitsForContainer: Bool {
-        action == .run && arguments.values(of: "-d", "--detach").isEmpty
-    }
+    var waitsForContainer: Bool { action == .run && !isDetached }
 }
 
 /// The arguments of a Docker command, split into the leading options and the remaining operands.
