@@ -1,4 +1,5 @@
 import Raft
+import RaftCommandLine
 import RaftConfiguration
 import RaftWire
 import Testing
@@ -23,6 +24,8 @@ struct MissedChangeTests {
         var had: [Int]
         var isInvited = true
         var updatesTo: Int?
+        /// The version that this machine's own peer runs, if it answers.
+        var runs: Int?
         var others: [Other]
         var isRefused = false
     }
@@ -80,6 +83,12 @@ struct MissedChangeTests {
         let options = "db1 db2 db3 --port 700\(number(.clusterFile)) -- app\(number(.service))"
         var files = try FakeMachine.invitation(options).files
         files.keyFileText = String(repeating: "\(number(.signingKey))a3c", count: 16)
+        if version > 0, part == .bootstrap || part == .unsigned {
+            let setting =
+                part == .bootstrap
+                ? #""bootstrap": true"# : #""bootstrap": false, "unsigned": "accepted""#
+            files.clusterFileText.replace(#""bootstrap": false"#, with: setting)
+        }
         return files
     }
 
@@ -100,6 +109,9 @@ struct MissedChangeTests {
         let files = try files(version, of: part)
         report.serviceDigest = files.service.digest
         report.configuration = try files.configuration(at: SetupPaths(name: "demo")).digest
+        report.version = ProgramSyntax.version
+        report.mayBootstrap = part == .bootstrap && version > 0
+        report.acceptsUnsigned = part == .unsigned && version > 0
         report.key = SharedPart.signingKey.digest(of: files).map { String($0.suffix(8)) }
         return report
     }
@@ -119,6 +131,9 @@ struct MissedChangeTests {
             }
             seen.peers[index + 1].status = .answered(report)
         }
+        if let runs = scene.runs, let own = try report(of: NodeID(1), .runs(runs), part) {
+            seen.peers[0].status = .answered(own)
+        }
         return MissedChangeCheck(
             files: present,
             newFiles: try scene.updatesTo.map { try files($0, of: part) } ?? present,
@@ -128,9 +143,21 @@ struct MissedChangeTests {
 
     @Test("only a machine that is behind the others is refused", arguments: scenes)
     func running(_ scene: Scene) throws {
-        for part in SharedPart.allCases {
+        // A setting that is on or off has no third version.
+        let parts = SharedPart.allCases.prefix(scene.had.contains(2) ? 3 : .max)
+        for part in parts {
             #expect(try missedPart(in: scene, part) == (scene.isRefused ? part : nil))
         }
+    }
+
+    @Test("a machine that has rolled out a service is refused if it has missed the way back")
+    func ownRolloutWasTakenBack() throws {
+        var scene = Scene(
+            testDescription: "", had: [0, 1], isInvited: false, runs: 1,
+            others: [.runs(0), .runs(0)])
+        #expect(try missedPart(in: scene, .service) == .service)
+        scene.runs = 0
+        #expect(try missedPart(in: scene, .service) == nil)
     }
 
     @Test("a change counts before the others have restarted", arguments: scenesBeforeRestart)

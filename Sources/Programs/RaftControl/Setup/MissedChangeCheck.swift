@@ -12,13 +12,18 @@ enum SharedPart: String, CaseIterable {
     case clusterFile = "cluster file"
     case signingKey = "signing key"
 
+    // The digest of the cluster file omits these two settings, which may differ between peers.
+    case bootstrap = "setting bootstrap"
+    case unsigned = "setting unsigned"
+
     /// Returns the digest that a peer would report if it ran with these files.
     func digest(of files: SharedClusterFiles) -> String? {
+        let file = try? ClusterConfiguration(json: files.clusterFileText.systemBytes, fileName: "")
         switch self {
         case .service: return labelled(files.service.resolvingUnitAliases.digest)
-        case .clusterFile:
-            let json = files.clusterFileText.systemBytes
-            return digest(of: try? ClusterConfiguration(json: json, fileName: "").digest)
+        case .clusterFile: return digest(of: file?.digest)
+        case .bootstrap: return labelled(file.map { "\($0.mayBootstrap)" })
+        case .unsigned: return labelled(file.map { "\($0.unsigned == .accepted)" })
         case .signingKey:
             let keys = try? KeyFile.keys(in: files.keyFileText?.systemBytes ?? [], mode: 0o600)
             return labelled(keys.map { "\($0.signingKey.id)" })
@@ -31,6 +36,11 @@ enum SharedPart: String, CaseIterable {
         case .service: labelled(report.serviceDigest)
         case .clusterFile: digest(of: report.configuration)
         case .signingKey: labelled(report.key)
+        case .bootstrap: report.isShortened ? nil : labelled("\(report.mayBootstrap)")
+        case .unsigned:
+            // A peer of another version may not report this setting.
+            report.key == nil || report.version != ProgramSyntax.version
+                ? nil : labelled("\(report.acceptsUnsigned)")
         }
     }
 
@@ -45,7 +55,8 @@ enum SharedPart: String, CaseIterable {
         switch self {
         case .service: report.isServiceOutdated
         case .clusterFile: report.restartKeyList.contains(where: SetupOutcome.timingKeys.contains)
-        case .signingKey: false
+        case .unsigned: report.restartKeyList.contains("unsigned")
+        case .signingKey, .bootstrap: false
         }
     }
 }
@@ -110,9 +121,13 @@ struct MissedChangeCheck {
     /// Returns whether the others have returned to a version that this machine had earlier.
     ///
     /// If they were only behind, the machine that has invited this one would still have its files.
+    /// A new service that this machine has sent is started here last, so the others have had it too.
     private func haveAllGoneBack(_ reports: [StateReport], in part: SharedPart) -> Bool {
         let present = [files, newFiles].map(part.digest)
-        return note.cameWithInvitation(files)
+        let hasFinishedRollout =
+            part == .service && note.digest == files.digest
+            && view.report(of: ownID).flatMap(part.digest) == part.digest(of: files)
+        return (note.cameWithInvitation(files) || hasFinishedRollout)
             && otherMembers.allSatisfy { view.report(of: $0) != nil }
             && reports.allSatisfy {
                 $0.reloadError == nil && !part.awaitsRestart(in: $0)
