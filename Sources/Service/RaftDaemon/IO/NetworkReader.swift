@@ -18,8 +18,8 @@ struct NetworkReader<Facts: Sendable> {
     /// How long results are discarded because the network keeps changing while it is read.
     ///
     /// The kernel lists many addresses in several parts, and may skip one if others are removed in
-    /// between.
-    private static var longestDelay: Duration { .seconds(1) }
+    /// between. The limit is below the second after which a released address counts as stray.
+    private static var longestDelay: Duration { .milliseconds(750) }
 
     init(_ read: @escaping @Sendable () -> Facts) throws(SystemError) {
         monitor = try InterfaceMonitor()
