@@ -357,7 +357,10 @@ extension StateReport {
         },
         { $0.command?.unitFailure = nil },
         { $0.command?.unit = nil },
-        { $0.reloadError = $0.reloadError?.truncated(toBytes: 120) },
+        {
+            $0.reloadError = $0.reloadError?.truncated(toBytes: 120)
+            $0.command?.uncountedCheckError?.checkOutput = nil
+        },
         { $0.moved = Array($0.moved.prefix(2)) },
         {
             $0.isShortened = true

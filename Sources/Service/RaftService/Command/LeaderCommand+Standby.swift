@@ -172,7 +172,7 @@ extension LeaderCommand {
         case .backingOff where !history.wasLastRunStandby: return
         case .backingOff:
             let status = lastExit.status.map { " with status \($0)" } ?? ""
-            report.reason = report.reason ?? "the standby exited\(status)"
+            report.error = report.error ?? .init("the standby exited\(status)")
         case .cannotStart(let failure): report.reason = "the standby cannot start: \(failure)"
         case .idle, .ordered: break
         }
