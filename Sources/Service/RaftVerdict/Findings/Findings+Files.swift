@@ -52,7 +52,8 @@ extension Finding.Code {
         // A restart with a file that is really wrong would leave the peer down.
         return Sentence(
             "\(cause), but run\($0.s) an older version, which may not know a new setting",
-            remedy: "once \(.raftdCheck) of the new version passes there, restart raftd",
+            remedy:
+                "fix what \(.raftdCheck) of the new version finds there, if anything, and restart raftd",
             restartsPeer: true)
     }
 
