@@ -45,9 +45,9 @@ struct StatusTests {
     func listen() async throws {
         let directory = try TemporaryDirectory()
         // This address is reserved for documentation. The only peer of a cluster sends nothing.
+        let peers = #""peers":[{"id":1,"address":"192.0.2.1:7001"}]"#
         try directory.write(
-            #"{"cluster":"test","peers":[{"id":1,"address":"192.0.2.1:7001"}]}"#, to: "cluster.json"
-        )
+            #"{"cluster":"test","unsigned":"accepted",\#(peers)}"#, to: "cluster.json")
         func make(_ listen: String?) throws -> Peer<Tally> {
             try Peer(
                 Tally(), configuration: directory.file("cluster.json"), id: NodeID(1),
