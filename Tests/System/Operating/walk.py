@@ -24,6 +24,7 @@ CONFIG = "/etc/raft/web.json"
 KEYS = "/etc/raft/web.key"
 NGINX = "/etc/nginx/nginx.conf"
 README = samples.MANUAL.parents[1] / "README.md"
+GATE = "/etc/systemd/system/nginx.service.d/raft-web.conf"
 BY_HAND = "Write the files by hand"
 DEPLOY = "Deploy a new version"
 
@@ -111,10 +112,10 @@ class Walk(Start):
             host.write(CONFIG, json.dumps(self.file))
 
 
-def is_plain(host, runs, places="/etc/raft /etc/systemd/system"):
-    """Checks that no file of the cluster is left, and whether nginx is enabled and runs."""
+def is_plain(host, runs, places="/etc/raft /etc/systemd/system", kept=""):
+    """Checks that no file of the cluster is left except `kept`, and whether nginx is enabled and runs."""
     left = host.type(f"find {places} -name '*web*'").strip()
-    check(not left and not has_address(host), f"{host.name} keeps the address, or {left}")
+    check(left == kept and not has_address(host), f"{host.name} keeps the address, or has the files: {left}")
     host.type("systemctl is-enabled nginx", status=0 if runs else 1)
     check(runs_nginx(host) == runs, f"whether nginx runs on {host.name}")
 
@@ -176,7 +177,7 @@ def three_machines(walk):
     check("It is not a member, so the other machines need nothing." in said, said)
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
-        is_plain(gone, runs=False, places="/etc/systemd/system")
+        is_plain(gone, runs=False, places="/etc/systemd/system", kept=GATE)
         walk.watch.hosts.remove(gone)
         gone.cut_power()
 
