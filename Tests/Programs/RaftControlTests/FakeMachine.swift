@@ -155,6 +155,7 @@ final class FakeMachine {
         var state = state
         state.record = Self.record(of: Array(1...count))
         state.file = try? ClusterConfiguration.load("/etc/raft/demo.json").digest
+        state.mayBootstrap = false
         let addresses = (1...count).compactMap { SocketAddress(text: "10.9.0.\($0):7001") }
         return try FakePeers(state, at: addresses)
     }

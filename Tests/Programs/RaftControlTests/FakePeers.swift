@@ -53,6 +53,7 @@ final class FakePeers: Sendable {
         var isLibrary = false
         var fullDisks: Set<UInt64> = []
         var version: String?
+        var mayBootstrap = true
         /// The key-value store of the cluster.
         var store = Store()
         /// The log index of the last change to the store.
@@ -269,6 +270,7 @@ extension FakePeers.State {
         report.isPaused = paused == peer
         report.isDiskFull = fullDisks.contains(peer)
         report.version = version
+        report.mayBootstrap = mayBootstrap
         report.configuration = digest(of: peer)
         report.members = record?.ids ?? []
         report.command = standby
