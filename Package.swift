@@ -68,16 +68,17 @@ let package = Package(
         module("Support/CRaftBytes"),
         module("Support/CRaftSystem"),
         module("Support/RaftAddress"),
-        module("Support/RaftJSON", "CRaftBytes"),
-        module("Support/RaftCommandLine", "RaftJSON"),
-        module("Support/RaftHTTP", "Raft"),
+        module("Support/RaftText"),
+        module("Support/RaftJSON", "CRaftBytes", "RaftText"),
+        module("Support/RaftCommandLine", "RaftJSON", "RaftText"),
+        module("Support/RaftHTTP", "Raft", "RaftText"),
         module("Support/RaftPOSIX", "CRaftSystem", "Raft", "RaftAddress"),
         module("Support/RaftHTTPSockets", "Raft", "RaftHTTP", "RaftPOSIX"),
-        module("Peer/RaftAuthentication", "CRaftBytes"),
-        module("Peer/RaftMembers", "Raft", "RaftAddress"),
+        module("Peer/RaftAuthentication", "CRaftBytes", "RaftText"),
+        module("Peer/RaftMembers", "Raft", "RaftAddress", "RaftText"),
         module(
             "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftJSON",
-            "RaftMembers", "RaftPOSIX"),
+            "RaftMembers", "RaftPOSIX", "RaftText"),
         module("Peer/RaftWire", "Raft", "RaftJSON", "RaftMembers"),
         module(
             "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
@@ -94,17 +95,17 @@ let package = Package(
         module(
             "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost",
             "RaftJSON", "RaftPOSIX", "RaftServer", "RaftStorage"),
-        module("Service/RaftGuard", "Raft", "RaftCommandLine"),
+        module("Service/RaftGuard", "Raft", "RaftCommandLine", "RaftText"),
         module(
             "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftJSON",
-            "RaftPOSIX"),
+            "RaftPOSIX", "RaftText"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
         module(
             "Service/RaftService", "Raft", "RaftGuard", "RaftJSON", "RaftServer", "RaftStore",
             "RaftWire"),
         module(
             "Service/RaftStoreHTTP", "Raft", "RaftHTTP", "RaftJSON", "RaftServer", "RaftService",
-            "RaftStore"),
+            "RaftStore", "RaftText"),
         module(
             "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftHost", "RaftJSON",
@@ -137,6 +138,7 @@ let package = Package(
             "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftJSON",
             "RaftPOSIX", "RaftPage", "RaftResources", "RaftStorage", "RaftStore", "RaftStoreClient",
+            "RaftText",
             "RaftVerdict", "RaftWire"),
 
         program(
@@ -170,12 +172,13 @@ let package = Package(
         tests(of: "Raft/RaftElection", "Raft", "RaftTestKit"),
         tests(of: "Raft/RaftLeadership", "Raft", "RaftTestKit"),
         tests(of: "Raft/RaftLog", "Raft", "RaftTestKit"),
+        tests(of: "Support/RaftText", "RaftText"),
         tests(of: "Support/RaftJSON", "RaftJSON"),
         tests(of: "Support/RaftCommandLine", "RaftCommandLine"),
         tests(of: "Support/RaftHTTP", "Raft", "RaftHTTP"),
         tests(of: "Support/RaftPOSIX", "Raft", "RaftPOSIX"),
         tests(of: "Support/RaftHTTPSockets", "Raft", "RaftHTTP", "RaftHTTPSockets", "RaftPOSIX"),
-        tests(of: "Peer/RaftAuthentication", "Raft", "RaftAuthentication", "RaftPOSIX"),
+        tests(of: "Peer/RaftAuthentication", "Raft", "RaftAuthentication", "RaftPOSIX", "RaftText"),
         tests(
             of: "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftConfiguration",
             "RaftMembers", "RaftPOSIX"),
@@ -329,19 +332,19 @@ if isTestedCompiler && !isDependency && !isSet("RAFT_DEBUG") {
 
 /// The modules that even a debug build optimizes.
 ///
-/// Without optimization, a peer would spend much of its time on the JSON of its datagrams, and that
-/// module is quick to compile. `RAFT_OPTIMIZE=1 swift test` adds the modules in which the long
-/// tests spend their time.
+/// Without optimization, a peer would spend much of its time on the JSON of its datagrams, and
+/// those modules are quick to compile. `RAFT_OPTIMIZE=1 swift test` adds the modules in which the
+/// long tests spend their time.
 let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
         [
             "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
-            "RaftService", "RaftVerdict", "RaftExploration", "RaftSimulation",
+            "RaftService", "RaftText", "RaftVerdict", "RaftExploration", "RaftSimulation",
         ]
     } else if isDependency || isSet("RAFT_DEBUG") {
         []
     } else {
-        ["RaftJSON"]
+        ["RaftJSON", "RaftText"]
     }
 
 for target in package.targets where optimized.contains(target.name) {

@@ -33,7 +33,7 @@ refuse_import() {
 # The compiler checks imports between targets, but not those of the toolchain's modules.
 imports() {
     refuse_import '[A-Za-z_]+' Sources/Raft
-    refuse_import '[A-BD-Za-z_][A-Za-z_]*' Sources/Peer/RaftAuthentication # All but CRaftBytes.
+    refuse_import '[A-BD-QS-Za-z_][A-Za-z_]*|Raft([A-SU-Z][A-Za-z]*)?' Sources/Peer/RaftAuthentication # All but CRaftBytes and RaftText.
     refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/RaftPOSIX/'
     refuse_import 'Foundation[A-Za-z]*|XCTest' Sources
     # The thread sanitizer crashes now and then on an empty value that generic code passes on.
@@ -182,7 +182,7 @@ readme_command() {
 
 # The tests of these modules read no clock, so they may run whenever a processor is idle. They would keep the tests with
 # a clock from their threads, the simulations for minutes. .github/workflows/release.yml uses `clockless` too.
-units='RaftElection|RaftLeadership|RaftLog|RaftJSON|RaftCommandLine|RaftHTTP|RaftMembers|RaftWire|RaftServer|RaftGuard'
+units='RaftElection|RaftLeadership|RaftLog|RaftText|RaftJSON|RaftCommandLine|RaftHTTP|RaftMembers|RaftWire|RaftServer|RaftGuard'
 units+='|RaftStore|RaftService|RaftStoreHTTP|RaftStoreClient|RaftVerdict'
 simulations='RaftSimulation|RaftExploration|Members'
 clockless="^($units|$simulations)Tests\."

@@ -2,6 +2,7 @@ package import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftJSON
 package import Raft
+internal import RaftText
 
 /// The validated contents of the cluster file (`cluster.json`), which names a cluster, its peers
 /// and its timing.
@@ -154,7 +155,7 @@ extension ClusterConfiguration {
     /// Returns whether a string is allowed as the name of a cluster.
     package static func isValidClusterName(_ name: String) -> Bool {
         guard 1...64 ~= name.utf8.count else { return false }
-        return name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
+        return name.utf8.allSatisfy { $0.isLetterOrDigit || "._-".utf8.contains($0) }
     }
 
     /// Returns the names of the changed settings that peer `id` can apply only by restarting.

@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftJSON
+internal import RaftText
 
 /// A JSON value in the cluster file, together with its location for use in error messages.
 ///
@@ -150,7 +151,7 @@ extension ConfigurationValue {
     }
 
     private func path(to key: String) -> String {
-        let isPlain = !key.isEmpty && key.utf8.allSatisfy { $0.isLetter || $0.isDigit }
+        let isPlain = !key.isEmpty && key.utf8.allSatisfy { $0.isLetterOrDigit }
         let step = (isPlain ? key : key.quoted).printable
         return self.keyPath.isEmpty ? step : "\(self.keyPath).\(step)"
     }

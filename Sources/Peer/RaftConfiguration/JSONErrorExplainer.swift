@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftJSON
+internal import RaftText
 
 /// Turns a JSON syntax error in the cluster file into a message that helps the file's author.
 ///
@@ -35,7 +36,7 @@ struct JSONErrorExplainer {
     ///
     /// It is `nil` for any other file.
     private var wrongFileTypeError: ConfigurationError? {
-        guard let start = bytes.firstIndex(where: { !$0.isSpace }) else {
+        guard let start = bytes.firstIndex(where: { !$0.isWhitespace }) else {
             return ConfigurationError(file: file, found: "the file is empty")
         }
         let lines = bytes[start...].split { $0 == UInt8(ascii: "\n") }
@@ -75,7 +76,7 @@ struct JSONErrorExplainer {
                 at: offset, advice: #"JSON has no comments; write "_comment": "..." instead"#)
         }
         guard offset < bytes.count, describeText(at: offset) != Self.redactedKey,
-            let last = bytes[..<offset].lastIndex(where: { !$0.isSpace })
+            let last = bytes[..<offset].lastIndex(where: { !$0.isWhitespace })
         else { return nil }
         switch (bytes[last], bytes[offset]) {
         case (UInt8(ascii: ","), UInt8(ascii: "]")), (UInt8(ascii: ","), UInt8(ascii: "}")):
@@ -112,14 +113,15 @@ struct JSONErrorExplainer {
     private func describeText(at offset: Int) -> String {
         guard let character = character(at: offset) else { return "the end of the file" }
         guard !character.isNewline else { return "the end of the line" }
-        let start = bytes[..<offset].lastIndex { !$0.isAlphanumeric }.map { $0 + 1 } ?? 0
+        let start = bytes[..<offset].lastIndex { !$0.isLetterOrDigit }.map { $0 + 1 } ?? 0
         guard
-            !String(decoding: bytes[start...].prefix(while: \.isAlphanumeric), as: UTF8.self)
+            !String(decoding: bytes[start...].prefix(while: \.isLetterOrDigit), as: UTF8.self)
                 .looksLikeSecretKey
         else {
             return Self.redactedKey
         }
-        let word = String(decoding: bytes[offset...].prefix(while: \.isAlphanumeric), as: UTF8.self)
+        let word = String(
+            decoding: bytes[offset...].prefix(while: \.isLetterOrDigit), as: UTF8.self)
         guard word.isEmpty else { return String(word.prefix(20)).quoted }
         let name = character.unicodeScalars.first?.nameWithArticle.map { ", \($0)" } ?? ""
         return String(character).quoted + name
@@ -128,11 +130,6 @@ struct JSONErrorExplainer {
     private func character(at offset: Int) -> Character? {
         String(decoding: bytes[offset...].prefix(32), as: UTF8.self).first
     }
-}
-
-extension UInt8 {
-    fileprivate var isSpace: Bool { " \t\r\n".utf8.contains(self) }
-    fileprivate var isAlphanumeric: Bool { isLetter || isDigit }
 }
 
 extension ArraySlice<UInt8> {

@@ -1,5 +1,6 @@
 internal import RaftJSON
 internal import RaftPOSIX
+internal import RaftText
 
 /// The address of a peer, which consists of a host and a UDP port.
 ///
@@ -124,7 +125,7 @@ extension PeerAddress {
             guard 1...63 ~= part.utf8.count, part.first != "-", part.last != "-" else {
                 return false
             }
-            return part.utf8.allSatisfy { $0.isLetter || $0.isDigit || "-_".utf8.contains($0) }
+            return part.utf8.allSatisfy { $0.isLetterOrDigit || "-_".utf8.contains($0) }
         }
     }
 
@@ -144,14 +145,6 @@ extension PeerAddress {
     /// Returns whether a string could be the name of a network interface.
     private static func isValidIPv6Zone(_ zone: Substring) -> Bool {
         guard 1...15 ~= zone.utf8.count else { return false }
-        return zone.utf8.allSatisfy { $0.isLetter || $0.isDigit || ".-_".utf8.contains($0) }
+        return zone.utf8.allSatisfy { $0.isLetterOrDigit || ".-_".utf8.contains($0) }
     }
-}
-
-extension UInt8 {
-    /// Whether this byte is an ASCII letter.
-    var isLetter: Bool { self < 0x80 && Unicode.Scalar(self).properties.isAlphabetic }
-
-    /// Whether this byte is an ASCII digit.
-    var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
 }

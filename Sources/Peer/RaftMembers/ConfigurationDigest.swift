@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftText
 
 /// A short hash of a peer's `cluster.json`, which peers exchange in order to notice that their
 /// files differ.
@@ -37,9 +38,10 @@ package struct ConfigurationDigest: Hashable, Sendable {
             timing.electionTimeout.upperBound,
         ].map { "\($0.microseconds)" }.joined(separator: ",")
         safety =
-            hexadecimal(UInt64(membership.members.count), digits: 2)
-            + hexadecimal(fnv1a(ids), digits: 6) + hexadecimal(fnv1a(durations), digits: 8)
-        self.layout = hexadecimal(fnv1a(layout.joined(separator: "\n")), digits: 8)
+            Hexadecimal.text(of: UInt64(membership.members.count), count: 2)
+            + Hexadecimal.text(of: fnv1a(ids), count: 6)
+            + Hexadecimal.text(of: fnv1a(durations), count: 8)
+        self.layout = Hexadecimal.text(of: fnv1a(layout.joined(separator: "\n")), count: 8)
     }
 
     /// Creates the digest of a cluster file from its settings.
@@ -69,7 +71,8 @@ package struct ConfigurationDigest: Hashable, Sendable {
     /// Creates a digest from the two hashes in a datagram, or returns `nil` if either hash is
     /// malformed.
     package init?(safety: String, layout: String) {
-        guard safety.isHexadecimal(digits: 16), layout.isHexadecimal(digits: 8) else { return nil }
+        guard safety.utf8.count == 16, Hexadecimal.isLowercase(safety) else { return nil }
+        guard layout.utf8.count == 8, Hexadecimal.isLowercase(layout) else { return nil }
         self.safety = safety
         self.layout = layout
     }
@@ -116,22 +119,4 @@ extension ConfigurationDigest {
 /// Returns the 64-bit FNV-1a hash of a string.
 private func fnv1a(_ text: String) -> UInt64 {
     text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-}
-
-/// Returns the least significant hexadecimal digits of a number, padded with zeros.
-private func hexadecimal(_ number: UInt64, digits: Int) -> String {
-    let text = String(number, radix: 16)
-    return String(repeating: "0", count: max(0, digits - text.count)) + text.suffix(digits)
-}
-
-extension String {
-    fileprivate func isHexadecimal(digits: Int) -> Bool {
-        // This runs for every datagram, and ranges would make it slow in a debug build.
-        for byte in utf8 {
-            let isDigit = byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9")
-            let isLetter = byte >= UInt8(ascii: "a") && byte <= UInt8(ascii: "f")
-            guard isDigit || isLetter else { return false }
-        }
-        return utf8.count == digits
-    }
 }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftText
 
 /// A message between `raftd` and its guard process, which is encoded as one line of text.
 package protocol GuardMessage: Sendable {
@@ -61,16 +62,8 @@ struct WordScanner {
     /// another form.
     mutating func readBytes() -> [UInt8]? {
         guard let word = next(), word.first == "x" else { return nil }
-        var digits = word.dropFirst()
-        guard digits.count.isMultiple(of: 2),
-            digits.allSatisfy({ "0123456789abcdef".contains($0) })
-        else { return nil }
-        var bytes: [UInt8] = []
-        while let byte = UInt8(digits.prefix(2), radix: 16) {
-            bytes.append(byte)
-            digits.removeFirst(2)
-        }
-        return bytes
+        let digits = String(word.dropFirst())
+        return Hexadecimal.isLowercase(digits) ? Hexadecimal.parseBytes(digits.utf8) : nil
     }
 
     /// Reads the next word as hexadecimal bytes, and decodes them as UTF-8 text.
@@ -81,7 +74,5 @@ extension [UInt8] {
     /// The bytes encoded as the letter `x` followed by two hexadecimal digits for each byte.
     ///
     /// The prefix ensures that even an empty array is encoded as a word.
-    var hexadecimal: String {
-        "x" + map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
+    var hexadecimal: String { "x" + Hexadecimal.text(of: self) }
 }

@@ -1,6 +1,7 @@
 internal import RaftJSON
 internal import Raft
 internal import RaftStore
+internal import RaftText
 
 /// The parsed query parameters of a request's URL.
 ///
@@ -88,10 +89,7 @@ extension [UInt8] {
                 append(byte)
                 continue
             }
-            let digits = rest.prefix(2)
-            guard digits.count == 2, digits.allSatisfy(\.isHexadecimalDigit),
-                let value = UInt8(String(decoding: digits, as: UTF8.self), radix: 16)
-            else {
+            guard let value = Hexadecimal.parseBytes(rest.prefix(2))?.first else {
                 throw StoreProblem(
                     .badRequest,
                     "% must be followed by two hexadecimal digits; write % itself as %25")
@@ -110,13 +108,5 @@ extension LogIndex {
             return nil
         }
         self.init(number)
-    }
-}
-
-extension UInt8 {
-    fileprivate var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
-
-    fileprivate var isHexadecimalDigit: Bool {
-        isDigit || UInt8(ascii: "a")...UInt8(ascii: "f") ~= self | 0x20
     }
 }

@@ -1,4 +1,5 @@
 internal import RaftJSON
+internal import RaftText
 
 extension String {
     /// The text in a form that is safe to include in a message.
@@ -74,10 +75,6 @@ extension String {
 extension Unicode.Scalar {
     /// The byte that is not valid UTF-8, if RaftPOSIX has mapped one to this scalar.
     var invalidByte: UInt8? { 0x10FF80...0x10FFFF ~= value ? UInt8(value & 0xFF) : nil }
-}
-
-extension UInt8 {
-    fileprivate var isHexadecimalDigit: Bool { Unicode.Scalar(self).properties.isASCIIHexDigit }
 }
 
 extension [String] {

@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// An incremental parser for the body of a request, which either has a known length or is chunked
 /// (RFC 9112, §6 and §7).
 struct ContentParser: Sendable {

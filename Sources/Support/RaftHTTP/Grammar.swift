@@ -1,3 +1,5 @@
+internal import RaftText
+
 // The character classes and basic rules of HTTP's grammar.
 
 extension UInt8 {
@@ -6,14 +8,6 @@ extension UInt8 {
     static let carriageReturn = UInt8(ascii: "\r")
     static let space = UInt8(ascii: " ")
     static let colon = UInt8(ascii: ":")
-
-    var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
-
-    var isLetterOrDigit: Bool { isDigit || UInt8(ascii: "a")...UInt8(ascii: "z") ~= lowercased }
-
-    var lowercased: UInt8 {
-        UInt8(ascii: "A")...UInt8(ascii: "Z") ~= self ? self | 0x20 : self
-    }
 
     /// Whether the byte may appear in a token such as a method or a header name ("tchar" in RFC
     /// 9110, §5.6.2).
@@ -34,13 +28,6 @@ extension ArraySlice<UInt8> {
     /// Returns whether the bytes equal the given lowercase ASCII word, ignoring case.
     func equalsIgnoringCase(_ word: String) -> Bool {
         count == word.utf8.count && elementsEqual(word.utf8) { $0.lowercased == $1 }
-    }
-
-    /// The bytes without leading and trailing spaces and tabs.
-    var trimmed: ArraySlice<UInt8> {
-        var rest = drop { $0 == .space || $0 == .tab }
-        while let last = rest.last, last == .space || last == .tab { rest.removeLast() }
-        return rest
     }
 
     /// Parses a host with an optional port, as it appears in the `Host` header or in an absolute

@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// An HTTP response as a client parses it.
 ///
 /// The body's length must be given by `Content-Length`.

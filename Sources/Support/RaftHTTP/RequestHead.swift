@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// The parsed request line and header fields of an HTTP request.
 struct RequestHead {
     let request: Request

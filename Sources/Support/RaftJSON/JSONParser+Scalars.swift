@@ -1,3 +1,5 @@
+internal import RaftText
+
 extension JSONParser {
     /// Skips a number, which has the form `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
     mutating func skipNumber() throws(JSONSyntaxError) {
@@ -12,7 +14,7 @@ extension JSONParser {
 
     private mutating func skipDigits() throws(JSONSyntaxError) {
         var end = position
-        while end < bytes.count, bytes[end] &- UInt8(ascii: "0") < 10 { end += 1 }
+        while end < bytes.count, bytes[end].isDigit { end += 1 }
         guard end > position else { throw syntaxError(expected: "a digit") }
         position = end
     }
@@ -91,21 +93,9 @@ extension JSONParser {
             guard index < bytes.count, let value = bytes[index].hexadecimalValue else {
                 throw syntaxError(expected: "four hexadecimal digits", kind: .invalidUnicodeEscape)
             }
-            unit = unit << 4 | value
+            unit = unit << 4 | UInt16(value)
         }
         position += 4
         return unit
-    }
-}
-
-extension UInt8 {
-    /// The value of this byte as a hexadecimal digit, or `nil` if it is not one.
-    fileprivate var hexadecimalValue: UInt16? {
-        switch self {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): UInt16(self & 0xF)
-        case UInt8(ascii: "A")...UInt8(ascii: "F"), UInt8(ascii: "a")...UInt8(ascii: "f"):
-            UInt16(self & 0xF) + 9
-        case _: nil
-        }
     }
 }

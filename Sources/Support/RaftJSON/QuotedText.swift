@@ -1,4 +1,5 @@
 internal import CRaftBytes
+internal import RaftText
 
 extension String {
     /// The text as a quoted JSON string, with line breaks escaped so that it stays on one line.
@@ -44,10 +45,7 @@ extension [UInt8] {
         case "\r": self += "\\r".utf8
         case _ where scalar.isVisible: self += scalar.utf8
         case _:
-            for unit in scalar.utf16 {
-                let digits = String(unit, radix: 16)
-                self += "\\u\(String(repeating: "0", count: 4 - digits.count))\(digits)".utf8
-            }
+            for unit in scalar.utf16 { self += "\\u\(Hexadecimal.text(of: unit))".utf8 }
         }
     }
 }

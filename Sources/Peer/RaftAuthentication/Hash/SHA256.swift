@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// The SHA-256 hash function (FIPS 180-4).
 ///
 /// The message can be added in pieces of any length. A copy of the value continues from the same

@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// A 32-byte secret that all peers of a cluster share, and use to sign their datagrams.
 ///
 /// The secret is never printed. Logs and crash messages show the key's ``id`` instead.
@@ -52,9 +54,7 @@ extension Key: CustomStringConvertible, CustomReflectable {
 package struct KeyID: Hashable, Sendable, CustomStringConvertible {
     let number: UInt32
 
-    package var description: String {
-        String(decoding: Hexadecimal.digits(of: number, count: 8), as: UTF8.self)
-    }
+    package var description: String { Hexadecimal.text(of: number) }
 }
 
 /// The keys that sign and verify datagrams between this process and one other party.

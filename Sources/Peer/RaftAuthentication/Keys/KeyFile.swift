@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// Parses and formats key files, which hold one key per line as 64 hexadecimal digits.
 ///
 /// Blank lines and lines that begin with `#` are ignored.
@@ -53,17 +55,14 @@ package enum KeyFile {
     private static func parseKey(_ digits: ArraySlice<UInt8>, line: Int) throws(KeyFileError) -> Key
     {
         let expected = "a key of 64 hexadecimal digits (\(remedy))"
-        let values = digits.compactMap(value(of:))
-        if let other = digits.first(where: { value(of: $0) == nil }) {
+        if let other = digits.first(where: { !$0.isHexadecimalDigit }) {
             throw KeyFileError(
                 line: line, expected: expected, found: Self.describeInvalidCharacter(other))
         }
-        guard values.count == Key.byteCount * 2 else {
-            throw KeyFileError(line: line, expected: expected, found: "\(values.count) digits")
+        guard let bytes = Hexadecimal.parseBytes(digits), bytes.count == Key.byteCount else {
+            throw KeyFileError(line: line, expected: expected, found: "\(digits.count) digits")
         }
-        return Key(
-            bytes: stride(from: 0, to: values.count, by: 2).map { values[$0] << 4 | values[$0 + 1] }
-        )
+        return Key(bytes: bytes)
     }
 
     /// Describes an invalid character for an error message, without revealing any content of the
@@ -75,12 +74,6 @@ package enum KeyFile {
         case 0x80...: "a character outside ASCII"
         case _: "another character"
         }
-    }
-
-    /// Returns the value of a hexadecimal digit in either case, or `nil` for any other byte.
-    private static func value(of digit: UInt8) -> UInt8? {
-        let isUpperCase = UInt8(ascii: "A")...UInt8(ascii: "F") ~= digit
-        return Hexadecimal.value(of: isUpperCase ? digit | 0x20 : digit)
     }
 
     /// Returns the line without leading and trailing white space, including the carriage return of

@@ -1,3 +1,5 @@
+internal import RaftText
+
 /// The signature of a datagram, which is the `"auth"` member at the end of its JSON object.
 ///
 /// The member has a fixed layout of ``byteCount`` bytes, including the brace that closes the
@@ -122,10 +124,7 @@ extension Signature {
 
     /// Returns the size of a datagram without its trailing JSON white space (RFC 8259 §2).
     private static func lengthWithoutPadding(_ datagram: [UInt8]) -> Int {
-        let isContent = { (byte: UInt8) in
-            byte != 0x20 && byte != 0x09 && byte != 0x0a && byte != 0x0d
-        }
-        return datagram.lastIndex(where: isContent).map { $0 + 1 } ?? 0
+        datagram.lastIndex { !$0.isWhitespace }.map { $0 + 1 } ?? 0
     }
 }
 

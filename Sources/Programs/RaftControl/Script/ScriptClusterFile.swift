@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftConfiguration
 internal import RaftJSON
 internal import RaftPOSIX
+internal import RaftText
 
 /// A valid cluster file, from which `run-cluster.sh` derives the file of the peers that it starts.
 ///
@@ -134,13 +135,7 @@ extension SocketAddress {
             case .ipv6(let high, let low, _):
                 [high >> 32, high, low >> 32, low].map { UInt32(truncatingIfNeeded: $0) }
             }
-        return words.map(\.bigEndian.paddedHexadecimal).joined() + ":" + port.paddedHexadecimal
-    }
-}
-
-extension FixedWidthInteger {
-    fileprivate var paddedHexadecimal: String {
-        let digits = String(self, radix: 16, uppercase: true)
-        return String(repeating: "0", count: bitWidth / 4 - digits.count) + digits
+        let digits = words.map { Hexadecimal.text(of: $0.bigEndian) }.joined()
+        return "\(digits):\(Hexadecimal.text(of: port))".uppercased()
     }
 }

@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftText
 
 /// The `ExecStart=` line of a peer's systemd unit, split into the machine-specific arguments and
 /// those that define the service.
@@ -78,7 +79,7 @@ struct ExecStartLine: Equatable {
 
     private static func splitIntoWords(_ line: [UInt8]) -> [Word] {
         var words: [Word] = []
-        var rest = line.drop(while: \.isBlank)
+        var rest = line.drop(while: \.isWhitespace)
         while !rest.isEmpty {
             let start = rest.startIndex
             let text = rest.consumeWord().unescapingDoubled("%")?.unescapingDoubled("$")
@@ -86,7 +87,7 @@ struct ExecStartLine: Equatable {
                 Word(
                     spelling: String(systemBytes: line[start..<rest.startIndex]),
                     text: text.map { String(systemBytes: $0) }))
-            rest = rest.drop(while: \.isBlank)
+            rest = rest.drop(while: \.isWhitespace)
         }
         return words
     }
@@ -103,7 +104,7 @@ extension String {
             case "%", "$": "\(character)\(character)"
             case "\"", "\\": "\\\(character)"
             case " "..."~": "\(character)"
-            case _: "\\x\(byte < 16 ? "0" : "")\(String(byte, radix: 16))"
+            case _: "\\x\(Hexadecimal.text(of: byte))"
             }
         }.joined()
         return shellQuoted == self ? text : "\"\(text)\""
@@ -115,7 +116,7 @@ extension String {
         var settings: [(key: String, value: [UInt8])] = []
         var logicalLine: [UInt8] = []
         for line in systemBytes.split(separator: 0x0a, omittingEmptySubsequences: false) {
-            if let first = line.first(where: { !$0.isBlank }), "#;".utf8.contains(first) {
+            if let first = line.first(where: { !$0.isWhitespace }), "#;".utf8.contains(first) {
                 continue
             }
             logicalLine += line
@@ -124,7 +125,7 @@ extension String {
                 continue
             }
             if let sign = logicalLine.firstIndex(of: UInt8(ascii: "=")) {
-                let key = String(systemBytes: logicalLine[..<sign].filter { !$0.isBlank })
+                let key = String(systemBytes: logicalLine[..<sign].filter { !$0.isWhitespace })
                 settings.append((key, Array(logicalLine[(sign + 1)...])))
             }
             logicalLine = []
@@ -142,7 +143,7 @@ extension ArraySlice<UInt8> {
         var word: [UInt8] = []
         var quote = UInt8?.none
         while let byte = first {
-            if quote == nil, byte.isBlank { break }
+            if quote == nil, byte.isWhitespace { break }
             removeFirst()
             if byte == .backslash {
                 word += consumeEscape()
@@ -216,6 +217,4 @@ extension [UInt8] {
 
 extension UInt8 {
     fileprivate static let backslash = UInt8(ascii: "\\")
-
-    fileprivate var isBlank: Bool { " \t\r".utf8.contains(self) }
 }

@@ -2,6 +2,7 @@ internal import RaftHTTP
 internal import RaftJSON
 internal import Raft
 internal import RaftStore
+internal import RaftText
 
 // These extensions encode the requests and decode the responses that `SocketStore` exchanges with
 // `raftd`.
@@ -82,10 +83,9 @@ extension [UInt8] {
     /// The bytes, percent-encoded for use in the path or the query of a URL.
     var percentEncoded: String {
         map { byte in
-            let scalar = Unicode.Scalar(byte)
-            let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || "0"..."9" ~= scalar)
-            if isPlain || "-._~".unicodeScalars.contains(scalar) { return String(scalar) }
-            return "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+            let isPlain = byte.isLetterOrDigit || "-._~".utf8.contains(byte)
+            return isPlain
+                ? String(Unicode.Scalar(byte)) : "%" + Hexadecimal.text(of: byte).uppercased()
         }.joined()
     }
 }

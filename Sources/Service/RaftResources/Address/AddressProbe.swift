@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftPOSIX
+internal import RaftText
 
 /// Asks the local network whether another machine has one of several floating addresses.
 package struct AddressProbe {
@@ -102,7 +103,7 @@ package struct AddressProbe {
             let floating = byHostBytes[claim.hostBytes],
             probes.contains(where: { $0.address == floating && $0.link.socket === link.socket })
         else { return nil }
-        let text = claim.hardwareAddress.map(\.hexadecimal).joined(separator: ":")
+        let text = claim.hardwareAddress.map { Hexadecimal.text(of: $0) }.joined(separator: ":")
         return Conflict(address: floating, hardwareAddress: text)
     }
 }

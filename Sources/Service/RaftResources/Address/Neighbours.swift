@@ -90,8 +90,3 @@ struct AddressClaim {
         hardwareAddress = bytes(6, 6)
     }
 }
-
-extension UInt8 {
-    /// The byte as two lowercase hexadecimal digits.
-    var hexadecimal: String { (self < 16 ? "0" : "") + String(self, radix: 16) }
-}

@@ -1,11 +1,11 @@
+import RaftText
+
 @testable import RaftAuthentication
 
 extension [UInt8] {
     init(hex: String) {
-        let digits = hex.utf8.compactMap(Hexadecimal.value(of:))
-        precondition(digits.count == hex.utf8.count)
-        precondition(digits.count.isMultiple(of: 2))
-        self = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+        guard let bytes = Hexadecimal.parseBytes(hex.utf8) else { preconditionFailure(hex) }
+        self = bytes
     }
 
     var text: String { String(decoding: self, as: UTF8.self) }

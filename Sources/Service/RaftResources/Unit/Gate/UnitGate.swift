@@ -1,4 +1,5 @@
 internal import RaftGuard
+internal import RaftText
 
 /// The name of a systemd service, including the suffix `.service`.
 package struct UnitName: Hashable, Sendable, CustomStringConvertible {
@@ -132,11 +133,6 @@ package struct UnitGate: Hashable, Sendable {
 }
 
 extension UInt8 {
-    var isLetterOrDigit: Bool {
-        let character = Character(Unicode.Scalar(self))
-        return character.isASCII && (character.isLetter || character.isNumber)
-    }
-
     /// Whether the byte has no special meaning to systemd, to a shell or in a path.
     fileprivate var isPlain: Bool { isLetterOrDigit || "-_.".utf8.contains(self) }
 }
@@ -148,7 +144,7 @@ extension String {
         let areDots = allSatisfy { $0 == "." }
         return utf8.map { byte in
             let isKept = byte.isPlain && !areDots
-            return isKept ? String(Unicode.Scalar(byte)) : "+\(byte.hexadecimal)"
+            return isKept ? String(Unicode.Scalar(byte)) : "+\(Hexadecimal.text(of: byte))"
         }.joined()
     }
 }

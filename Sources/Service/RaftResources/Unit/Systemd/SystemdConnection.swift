@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftPOSIX
+internal import RaftText
 
 /// A non-blocking D-Bus connection to systemd.
 ///
@@ -159,9 +160,9 @@ extension UnitName {
 extension String {
     fileprivate var unitObjectPath: String {
         let label = utf8.enumerated().map { index, byte in
-            let isLeadingDigit = index == 0 && byte <= UInt8(ascii: "9")
+            let isLeadingDigit = index == 0 && byte.isDigit
             let isKept = byte.isLetterOrDigit && !isLeadingDigit
-            return isKept ? String(Unicode.Scalar(byte)) : "_\(byte.hexadecimal)"
+            return isKept ? String(Unicode.Scalar(byte)) : "_\(Hexadecimal.text(of: byte))"
         }
         return "\(BusCall.root)/unit/\(label.joined())"
     }
