@@ -131,21 +131,3 @@ struct JSONErrorExplainer {
         String(decoding: bytes[offset...].prefix(32), as: UTF8.self).first
     }
 }
-
-extension ArraySlice<UInt8> {
-    /// The index of the first byte sequence that is not valid UTF-8.
-    ///
-    /// It is `nil` if all bytes are valid.
-    fileprivate var firstInvalidUTF8: Int? {
-        var parser = UTF8.ForwardParser()
-        var iterator = makeIterator()
-        var offset = startIndex
-        while true {
-            switch parser.parseScalar(from: &iterator) {
-            case .valid(let encoded): offset += encoded.count
-            case .error: return offset
-            case .emptyInput: return nil
-            }
-        }
-    }
-}

@@ -1,6 +1,7 @@
 package import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
+internal import RaftText
 
 /// The contents of a hand-edited text file.
 ///
@@ -38,42 +39,11 @@ struct TextFile {
         }
         isTruncated = content.bytes.count > maximumBytes
         permissions = content.permissions
-        guard let bytes = Self.decode(content.bytes.prefix(maximumBytes)) else {
+        guard let bytes = Array(content.bytes.prefix(maximumBytes)).decodedText else {
             throw ConfigurationError(
                 file: path, found: "the file is not in UTF-8: save it as UTF-8")
         }
         self.bytes = bytes
-    }
-
-    /// Converts a file's bytes to UTF-8 without a byte-order mark.
-    ///
-    /// Returns `nil` for UTF-32 and for invalid UTF-16.
-    ///
-    /// UTF-16 is detected even without a byte-order mark. A cluster file or key file begins with an
-    /// ASCII character, such as a bracket, a digit or `#`. In UTF-16, one of that character's two
-    /// bytes is zero.
-    static func decode(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
-        let start = Array(bytes.prefix(4))
-        if start.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
-        if start == [0xFF, 0xFE, 0, 0] || start == [0, 0, 0xFE, 0xFF] { return nil }
-        guard start.count >= 2 else { return Array(bytes) }
-        switch (start[0], start[1]) {
-        case (0xFF, 0xFE): return decodeUTF16(bytes.dropFirst(2)) { $0 | $1 << 8 }
-        case (0xFE, 0xFF): return decodeUTF16(bytes.dropFirst(2)) { $0 << 8 | $1 }
-        case (1..., 0): return decodeUTF16(bytes) { $0 | $1 << 8 }
-        case (0, 1...): return decodeUTF16(bytes) { $0 << 8 | $1 }
-        case _: return Array(bytes)
-        }
-    }
-
-    private static func decodeUTF16(
-        _ bytes: ArraySlice<UInt8>, _ unit: (UInt16, UInt16) -> UInt16
-    ) -> [UInt8]? {
-        guard bytes.count.isMultiple(of: 2) else { return nil }
-        let units = stride(from: bytes.startIndex, to: bytes.endIndex, by: 2).map {
-            unit(UInt16(bytes[$0]), UInt16(bytes[$0 + 1]))
-        }
-        return String(validating: units, as: UTF16.self).map { Array($0.utf8) }
     }
 }
 

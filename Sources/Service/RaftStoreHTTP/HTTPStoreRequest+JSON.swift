@@ -1,6 +1,7 @@
 internal import RaftJSON
 internal import Raft
 internal import RaftStore
+internal import RaftText
 
 // The JSON body of `POST /store`.
 extension HTTPStoreRequest.WriteRequest {
@@ -8,14 +9,17 @@ extension HTTPStoreRequest.WriteRequest {
     ///
     /// - Throws: The first error in the body.
     init(json bytes: [UInt8]) throws(StoreProblem) {
-        guard !bytes.prefix(4).contains(0) else {
+        guard !bytes.startsWithWideCharacter else {
             throw .invalidJSON("the content is in UTF-16 or UTF-32: send it in UTF-8")
         }
+        // A JSON parser may ignore a byte-order mark (RFC 8259, §8.1).
+        let text = bytes.withoutByteOrderMark
         let value: JSONValue
         do throws(JSONSyntaxError) {
-            value = try JSONParser.parseValue(bytes.withByteOrderMarkBlanked)
+            value = try JSONParser.parseValue(text)
         } catch {
-            throw .invalidJSON("\(error.expected) is expected after \(error.offset) bytes")
+            let offset = bytes.count - text.count + error.offset
+            throw .invalidJSON("\(error.expected) is expected after \(offset) bytes")
         }
         let fields = try value.objectFields("the content", allowing: ["if", "do"])
         let conditions = try fields.arrayField("if")
@@ -113,15 +117,6 @@ extension [String: JSONValue] {
             throw .invalidJSON("\(name.quoted) is not a string")
         }
         return text
-    }
-}
-
-extension [UInt8] {
-    /// The same bytes with a leading byte-order mark replaced by spaces.
-    ///
-    /// A JSON parser may ignore that mark (RFC 8259, §8.1).
-    fileprivate var withByteOrderMarkBlanked: [UInt8] {
-        starts(with: "\u{FEFF}".utf8) ? Array("   ".utf8) + dropFirst(3) : self
     }
 }
 

@@ -103,6 +103,21 @@ extension FileDescriptor {
         throw SystemError(call: "read", subject: path, number: number)
     }
 
+    /// Reads until the stream ends or `limit` bytes have arrived, and waits for them if needed.
+    package borrowing func readToEnd(atMost limit: Int = .max, from path: String? = nil)
+        throws(SystemError) -> [UInt8]
+    {
+        var bytes: [UInt8] = []
+        while bytes.count < limit {
+            switch try read(maximumBytes: min(limit - bytes.count, 1 << 16), from: path) {
+            case .bytes(let more): bytes += more
+            case .wouldBlock: _ = try Poll.wait(for: [rawValue], until: nil)
+            case .ended: return bytes
+            }
+        }
+        return bytes
+    }
+
     /// Writes as many of the bytes as the stream accepts.
     ///
     /// Call ``SignalPipe/ignoreBrokenPipes()`` first. Otherwise a write to a closed stream kills

@@ -67,11 +67,10 @@ struct FileTests {
         #"{"_note":"zwölf","cluster":"demo","peers":[{"id":1,"address":"localhost:1"}]}"#
 
     @Test(
-        "a cluster file may have a byte-order mark or be encoded in UTF-16",
+        "a cluster file with a byte-order mark may be in UTF-8 or UTF-16",
         arguments: [
             [0xEF, 0xBB, 0xBF] + Array(json.utf8), [0xFF, 0xFE] + json.utf16(isLittle: true),
-            [0xFE, 0xFF] + json.utf16(isLittle: false), json.utf16(isLittle: true),
-            json.utf16(isLittle: false),
+            [0xFE, 0xFF] + json.utf16(isLittle: false),
         ] as [[UInt8]])
     func encodings(_ bytes: [UInt8]) throws {
         try withDirectory {
@@ -84,6 +83,7 @@ struct FileTests {
         "a file in an invalid encoding is rejected with the advice to save it as UTF-8",
         arguments: [
             [0xFF, 0xFE, 0, 0, 0x7B, 0, 0, 0], [0xFF, 0xFE, 0x7B], [0xFF, 0xFE, 0, 0xD8, 0x7B, 0],
+            json.utf16(isLittle: true), json.utf16(isLittle: false),
         ] as [[UInt8]])
     func damaged(_ bytes: [UInt8]) throws {
         try withDirectory {

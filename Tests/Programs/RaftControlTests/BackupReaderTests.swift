@@ -8,12 +8,8 @@ import Testing
 struct BackupReaderTests {
     private static let good = #"{"key":"a","value":"1"}"#
 
-    private func read(_ bytes: [UInt8], by step: Int = 1 << 16) throws -> [BackupLine] {
-        var reader = BackupReader(of: "f")
-        for start in stride(from: 0, to: bytes.count, by: step) {
-            try reader.parseChunk(Array(bytes[start...].prefix(step)))
-        }
-        return try reader.finishParsing()
+    private func read(_ bytes: [UInt8]) throws -> [BackupLine] {
+        try BackupReader(bytes, of: "f").lines
     }
 
     private func problem(_ bytes: [UInt8]) -> StoreProblem? {
@@ -21,7 +17,7 @@ struct BackupReaderTests {
     }
 
     @Test(
-        "a backup is parsed the same in UTF-8 and UTF-16, with any line ending, and in chunks of any size",
+        "concatenated backups are parsed the same in UTF-8 and UTF-16, and with any line ending",
         arguments: ["\n", "\r\n", "\r", "\n \t\n"], ["", "\u{FEFF}"])
     func spellings(end: String, mark: String) throws {
         let text = mark + Self.good + end + mark + #"{"key":"ü","value":"😀","other":1}"# + end
@@ -30,11 +26,13 @@ struct BackupReaderTests {
             text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] },
         ]
         for bytes in encodings {
-            for step in [1, 3, 1_000] {
-                let lines = try read(bytes, by: step)
-                #expect(lines.map { "\($0.key)" } == ["a", "ü"])
-                #expect(lines.map(\.value) == [Array("1".utf8), Array("😀".utf8)])
+            guard !mark.isEmpty || bytes == encodings[0] else {
+                #expect(problem(bytes)?.message == "f: the file is not UTF-8: save it as UTF-8")
+                continue
             }
+            let lines = try read(bytes)
+            #expect(lines.map { "\($0.key)" } == ["a", "ü"])
+            #expect(lines.map(\.value) == [Array("1".utf8), Array("😀".utf8)])
         }
     }
 
@@ -47,7 +45,7 @@ struct BackupReaderTests {
             (#"{"key":"c","flags":0,"value":"test","owner":"me"}"#, "test"),
         ])
     func ownFlags(line: String, value: String) throws {
-        #expect(try read(Array(line.utf8), by: 1_000).map(\.value) == [Array(value.utf8)])
+        #expect(try read(Array(line.utf8)).map(\.value) == [Array(value.utf8)])
     }
 
     @Test(
@@ -93,21 +91,18 @@ struct BackupReaderTests {
             problem([0x1F, 0x8B, 8, 0])?.message == "f: the file is compressed: unpack it first")
     }
 
-    @Test("a backup is rejected as soon as a line, a value or the total size exceeds its limit")
+    @Test("a backup is rejected if a line, a value or the total size exceeds its limit")
     func limits() throws {
         func line(_ number: Int, _ bytes: Int) -> [UInt8] {
             Array(
                 #"{"key":"\#(number)","value":"\#(String(repeating: "x", count: bytes))"}\#n"#.utf8)
         }
         #expect(problem(line(1, 65_537))?.message == "f, line 1: a value has at most 65536 bytes")
-        var reader = BackupReader(of: "f")
-        let long = #expect(throws: StoreProblem.self) { try reader.parseChunk(line(1, 1 << 20)) }
+        let long = problem(line(1, 1 << 20))
         #expect(long?.message.hasPrefix("f, line 1: the line is longer than any key") == true)
-        reader = BackupReader(of: "f")
-        for number in 1...63 { try reader.parseChunk(line(number, 65_536)) }
-        #expect(
-            #expect(throws: StoreProblem.self) { try reader.parseChunk(line(64, 65_536)) }?.kind
-                == .full)
+        let full = problem((1...65).flatMap { line($0, 65_536) })
+        #expect(full?.kind == .full)
+        #expect(full?.message.hasPrefix("f, line 64: ") == true)
     }
 
     @Test(
@@ -120,34 +115,6 @@ struct BackupReaderTests {
             let rest = lines.filter { $0 != lines[missing] }.joined() + Self.good
             let message = problem(Array(rest.utf8))?.message
             #expect(message?.hasPrefix("f: the file is cut: it has 2 of the 3 keys") == true)
-        }
-    }
-
-    /// Returns the numbered lines of a file, and marks one that lacks its line ending with a `!`.
-    private func lines(of bytes: [UInt8], by step: Int) -> String {
-        var reader = LineReader()
-        let chunks = stride(from: 0, to: bytes.count, by: step).map {
-            Array(bytes[$0...].prefix(step))
-        }
-        do {
-            return try (chunks.map(Optional.some) + [nil]).flatMap { try reader.consume($0) }.map {
-                "\($0.number):\(String(decoding: $0.bytes, as: UTF8.self))\($0.hasTerminator ? "" : "!")"
-            }.joined(separator: " ")
-        } catch {
-            return "\(error)"
-        }
-    }
-
-    @Test("lines keep their numbers with mixed line endings, and in short or damaged files")
-    func lineNumbers() {
-        let cases: [([UInt8], String)] = [
-            (Array("a\rb\nc\r\n\n\r\rd".utf8), "1:a 2:b 3:c 7:d!"), (Array("a\n".utf8), "1:a"),
-            ([0xFF, 0xFE], ""), ([97, 0, 98, 0, 99], "1:ab\u{FFFD}!"),
-            ([97, 0, 0x3D, 0xD8], "1:a\u{FFFD}!"), ([0, 0, 0, 97], "utf32"),
-            ([0x1F, 0x8B], "compressed"),
-        ]
-        for (bytes, expected) in cases {
-            for step in [1, 100] { verify(lines(of: bytes, by: step), is: expected) }
         }
     }
 

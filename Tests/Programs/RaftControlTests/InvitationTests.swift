@@ -70,7 +70,11 @@ struct InvitationTests {
             let bytes = text.utf16.flatMap { unit in
                 shifts.map { UInt8(truncatingIfNeeded: unit >> $0) }
             }
-            #expect(try Invitation(bytes) == invitation)
+            let mark = shifts.map { UInt8(truncatingIfNeeded: 0xFEFF >> $0) }
+            #expect(try Invitation(mark + bytes) == invitation)
+            guard !bytes.starts(with: mark) else { continue }
+            let error = #expect(throws: CommandError.self) { try Invitation(bytes) }
+            #expect(error.map { "\($0)" } == "the invitation is not in UTF-8: save it as UTF-8")
         }
     }
 

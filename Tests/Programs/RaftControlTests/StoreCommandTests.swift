@@ -212,7 +212,7 @@ struct StoreCommandTests {
         try withPeers { peers in
             let rejected = peers.run("import /dev/zero")
             #expect(rejected.status == .usage)
-            #expect(rejected.error.hasPrefix("/dev/zero, line 1: the line is longer"))
+            #expect(rejected.error.hasPrefix("/dev/zero: the file is longer than 64 MiB"))
         }
     }
 

@@ -611,7 +611,7 @@ def any_spelling_that_raftd_accepts_starts_restarts_and_resizes(checkout):
     peers = [{"id": id, "address": address} for id, address in zip((0, 2**53 - 1, 7), addresses)]
     checkout.write(peers=peers, keyFile="keys/é\\n")
     text = checkout.file.read_text().replace("/", "\\/").replace('"peers"', '"p\\u0065ers"')
-    checkout.file.write_text(text, encoding="utf-16-le")
+    checkout.file.write_text(text, encoding="utf-16")
     checkout.script(4)
     checkout.file.write_text(text, encoding="utf-8-sig")
     checkout.script("restart", 2**53 - 1)

@@ -32,8 +32,8 @@ package enum KeyFile {
 
     private static func keys(in text: [UInt8]) throws(KeyFileError) -> [Key] {
         var keys: [Key] = []
-        for (index, line) in lines(of: text).enumerated() {
-            let content = trimmed(line)
+        for (index, line) in text.lines.enumerated() {
+            let content = line.trimmed
             if content.isEmpty || content.first == UInt8(ascii: "#") { continue }
             guard keys.count < KeyRing.allowedCounts.upperBound else {
                 throw KeyFileError(
@@ -43,13 +43,6 @@ package enum KeyFile {
             keys.append(try parseKey(content, line: index + 1))
         }
         return keys
-    }
-
-    /// Splits text into lines, which may end with LF, CR LF, or CR alone.
-    private static func lines(of text: [UInt8]) -> [ArraySlice<UInt8>] {
-        text.split(separator: 0x0a, omittingEmptySubsequences: false).flatMap { line in
-            trimmed(line).split(separator: 0x0d, omittingEmptySubsequences: false)
-        }
     }
 
     private static func parseKey(_ digits: ArraySlice<UInt8>, line: Int) throws(KeyFileError) -> Key
@@ -74,14 +67,6 @@ package enum KeyFile {
         case 0x80...: "a character outside ASCII"
         case _: "another character"
         }
-    }
-
-    /// Returns the line without leading and trailing white space, including the carriage return of
-    /// a Windows line ending.
-    private static func trimmed(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-        let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0d].contains(byte) }
-        let tail = line.drop(while: isSpace)
-        return tail.dropLast(tail.reversed().prefix(while: isSpace).count)
     }
 
     /// Formats a new key as a line of a key file, without the line feed.

@@ -1,5 +1,6 @@
 internal import RaftJSON
 internal import RaftStore
+internal import RaftText
 
 /// One line of a backup from `raftctl export`, which holds a key and its value.
 struct BackupLine: Hashable {
@@ -30,12 +31,14 @@ struct BackupLine: Hashable {
 
 extension BackupLine {
     /// Parses one line of a backup, ignoring any JSON fields that the import does not need.
-    init(_ line: LineReader.Line) throws(ParseError) {
+    ///
+    /// `hasTerminator` is false if the file ends in this line.
+    init(_ line: [UInt8], hasTerminator: Bool) throws(ParseError) {
         let object: JSONValue
         do throws(JSONSyntaxError) {
-            object = try JSONParser.parseValue(line.bytes)
+            object = try JSONParser.parseValue(line)
         } catch {
-            throw ParseError(error, in: line)
+            throw ParseError(error, in: line, hasTerminator: hasTerminator)
         }
         do throws(StoreProblem) {
             try self.init(object)
@@ -74,28 +77,23 @@ extension BackupLine {
 extension BackupLine.ParseError {
     /// Turns a JSON syntax error into a message that names the likely cause, such as a truncated
     /// file or the wrong encoding.
-    fileprivate init(_ error: JSONSyntaxError, in line: LineReader.Line) {
-        let bytes = line.bytes
+    fileprivate init(_ error: JSONSyntaxError, in bytes: [UInt8], hasTerminator: Bool) {
         let offset = error.offset
-        let nonBlank = bytes.filter { $0 != 0x20 && $0 != 0x09 }
-        let validUTF8Count =
-            zip(bytes, String(decoding: bytes, as: UTF8.self).utf8).prefix { $0 == $1 }.count
+        let nonBlank = bytes.filter { !$0.isBlank }
         // If an escape sequence or a literal such as `true` is cut off, the parser stops at its
         // start, a few bytes before the end of the line.
         let stopsNearEnd = bytes.count - offset < 6 && !bytes[offset...].contains(0x7D)
         let isCutOff = offset == bytes.count || stopsNearEnd
         let isEscape = error.kind == .unknownEscape || error.kind == .invalidUnicodeEscape
-        let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && line.hasTerminator
+        let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && hasTerminator
         if nonBlank.first == UInt8(ascii: "[") || beginsMultilineObject {
             self.init(problem: .singleJSONDocument)
-        } else if nonBlank.first == UInt8(ascii: "{"), !line.hasTerminator, isCutOff,
+        } else if nonBlank.first == UInt8(ascii: "{"), !hasTerminator, isCutOff,
             error.kind != .trailingText
         {
             self.init(problem: .invalidLine("the file ends in the middle of a line"))
-        } else if validUTF8Count < bytes.count {
-            self.init(
-                "this character is not UTF-8: save the file as UTF-8", at: validUTF8Count, in: bytes
-            )
+        } else if let invalid = bytes[...].firstInvalidUTF8 {
+            self.init("this character is not UTF-8: save the file as UTF-8", at: invalid, in: bytes)
         } else if isEscape, let start = bytes[..<offset].lastIndex(of: UInt8(ascii: "\\")) {
             let escape = String(decoding: bytes[start...], as: UTF8.self)
                 .prefix(error.kind == .invalidUnicodeEscape ? 6 : 2).prefix { $0 != "\"" }

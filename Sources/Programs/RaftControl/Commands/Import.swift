@@ -51,14 +51,12 @@ extension BackupReader {
     /// Reads and validates all lines of a backup file, or of standard input if the path is a
     /// hyphen.
     fileprivate static func readLines(from path: String) throws -> [BackupLine] {
-        var reader = BackupReader(of: path)
         do {
             let file =
                 try path == "-" ? FileDescriptor.standardInput() : FileDescriptor(reading: path)
-            while let bytes = try file.readNextChunk() { try reader.parseChunk(bytes) }
+            return try BackupReader(file.readToEnd(atMost: maximumFileSize + 1), of: path).lines
         } catch let error as SystemError {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }
-        return try reader.finishParsing()
     }
 }

@@ -23,9 +23,7 @@ struct CompletedProcess {
         let reader = pipe.takeReader()
         var child = try Self.startChildProcess(
             program, arguments, writingOutputTo: pipe.takeWriter())
-        var bytes: [UInt8] = []
-        while let more = try reader.readNextChunk() { bytes += more }
-        output = String(systemBytes: bytes)
+        output = String(systemBytes: try reader.readToEnd())
         exit = try child.wait()
     }
 

@@ -3,6 +3,7 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftJSON
 internal import RaftPOSIX
+internal import RaftText
 
 /// The configuration that all machines of a cluster share: the cluster file, the key file and the
 /// service.
@@ -141,8 +142,10 @@ extension Invitation {
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
         let damaged = CommandError(
             "the input is not an invitation, or was cut or altered; \(remedy)")
-        guard let json = Self.extractJSONObject(from: bytes.convertedToUTF8),
-            let format = json["invitation"]?.number
+        guard let text = bytes.decodedText else {
+            throw CommandError("the invitation is not in UTF-8: save it as UTF-8")
+        }
+        guard let json = Self.extractJSONObject(from: text), let format = json["invitation"]?.number
         else { throw damaged }
         guard format == Self.format else {
             throw CommandError("the invitation is from a later version; upgrade this machine")
@@ -189,17 +192,6 @@ extension Invitation {
         let part =
             starts.count == 1 ? text[starts[0]...].prefix { $0 != 0x0a } : text.drop { $0 != open }
         return part.lastIndex(of: close).flatMap { try? JSONParser.parseValue(Array(part[...$0])) }
-    }
-}
-
-extension [UInt8] {
-    /// These bytes as UTF-8, converted from UTF-16 if a Windows tool has saved the text that way.
-    fileprivate var convertedToUTF8: [UInt8] {
-        guard let zero = prefix(4).firstIndex(of: 0) else { return self }
-        let units = (0..<count / 2).map {
-            UInt16(self[2 * $0 + zero % 2]) << 8 | UInt16(self[2 * $0 + 1 - zero % 2])
-        }
-        return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 }
 

@@ -109,10 +109,7 @@ extension CommandContext {
     ///
     /// The result is then longer than `limit`, so the caller can tell that the input is too long.
     func readStandardInput(atMost limit: Int) throws -> [UInt8] {
-        let input = try FileDescriptor.standardInput()
-        var bytes: [UInt8] = []
-        while bytes.count <= limit, let more = try input.readNextChunk() { bytes += more }
-        return bytes
+        try FileDescriptor.standardInput().readToEnd(atMost: limit + 1)
     }
 
     /// Returns the command's first operand as a store key, and throws if it is not a valid key.
@@ -130,20 +127,6 @@ extension Environment {
             return false
         }
         return !named.isEmpty && named != passed
-    }
-}
-
-extension FileDescriptor {
-    /// Blocks until more bytes can be read and returns them, or returns `nil` at the end of the
-    /// stream.
-    borrowing func readNextChunk() throws -> [UInt8]? {
-        while true {
-            switch try read(maximumBytes: 1 << 16) {
-            case .bytes(let bytes): return bytes
-            case .ended: return nil
-            case .wouldBlock: _ = try Poll.wait(for: [rawValue], until: nil)
-            }
-        }
     }
 }
 

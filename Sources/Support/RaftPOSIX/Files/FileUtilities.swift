@@ -26,13 +26,7 @@ package enum FileUtilities {
         let file = try FileDescriptor(reading: path)
         var status = stat()
         try systemCall("fstat", path) { unsafe fstat(file.rawValue, &status) }
-        var bytes: [UInt8] = []
-        while bytes.count < limit {
-            let part = min(limit - bytes.count, 1 << 16)
-            let result = try file.read(maximumBytes: part, from: path)
-            guard case .bytes(let more) = result else { break }
-            bytes += more
-        }
+        let bytes = try file.readToEnd(atMost: limit, from: path)
         return BytesAndPermissions(bytes: bytes, permissions: status.st_mode & 0o7777)
     }
 
