@@ -2,6 +2,7 @@ package import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftJSON
 package import Raft
+internal import RaftPOSIX
 internal import RaftText
 
 /// The validated contents of the cluster file (`cluster.json`), which names a cluster, its peers
@@ -196,8 +197,7 @@ extension ConfigurationValue {
         guard !path.looksLikeSecretKey else {
             throw invalidValueError(expecting: expected, found: "a key")
         }
-        guard !path.hasPrefix("/"), let slash = file.lastIndex(of: "/") else { return path }
-        return file[...slash] + path
+        return path.hasPrefix("/") ? path : file.directoryPrefix + path
     }
 
     fileprivate func logLevel() throws(ConfigurationError) -> LogLevel? {

@@ -53,7 +53,7 @@ extension Preflight {
     mutating func checkTunnels() {
         let peers = runOptions.configuration.peers.compactMap { lookUp($0.address).first }
         let tunnels = Tunnel.all(leadingTo: peers)
-        let file = runOptions.configurationPath.split(separator: "/").last ?? ""
+        let file = runOptions.configurationPath.lastPathComponent
         guard !tunnels.isEmpty, let unit = PeerUnit(instance: String(file.dropLast(".json".count)))
         else { return }
         for warning in tunnels.compactMap({ $0.orderWarning(for: unit) }) {

@@ -270,13 +270,8 @@ extension String {
 
     /// The nearest ancestor directory of this path that exists.
     fileprivate var nearestExistingAncestor: String {
-        var parts = split(separator: "/", omittingEmptySubsequences: true).dropLast()
-        let root = hasPrefix("/") ? "/" : "./"
-        while !parts.isEmpty {
-            let path = (root == "/" ? root : "") + parts.joined(separator: "/")
-            if FileUtilities.exists(path) { return path }
-            parts.removeLast()
-        }
-        return root
+        let parent = parentDirectory
+        return parent == self || FileUtilities.exists(parent)
+            ? parent : parent.nearestExistingAncestor
     }
 }

@@ -27,12 +27,6 @@ private let syntax = ProgramSyntax(
         """,
     flags: [.peers, .port, .listen, .lessons], sections: [], examples: ["raftplay --peers 3"])
 
-/// Returns the path of a program in the same directory as this one.
-private func siblingProgram(_ name: String) -> String {
-    let directory = FileUtilities.realPath("/proc/self/exe").split(separator: "/").dropLast()
-    return "/" + directory.joined(separator: "/") + "/" + name
-}
-
 /// Opens the page's port as `--listen` and `--port` say.
 private func openListener(_ arguments: ParsedArguments) throws -> TCPListener {
     let port = try arguments.number(.port, in: 0...65_535).map(UInt16.init)
@@ -68,7 +62,8 @@ private func play(_ arguments: ParsedArguments) throws {
     SignalPipe.ignoreBrokenPipes()
     let directory = try ClusterDirectory()
     defer { directory.remove() }
-    let cluster = try PlaygroundCluster(size: size, raftd: siblingProgram("raftd"), in: directory)
+    let cluster = try PlaygroundCluster(
+        size: size, raftd: pathOfBuiltProgram("raftd"), in: directory)
     defer { cluster.stop() }
     let experiments = try Experiments(on: cluster)
     let website = try PlaygroundWebsite(
@@ -93,7 +88,7 @@ private func play(_ arguments: ParsedArguments) throws {
                 """
                 \(access.instructions.joined(separator: "\n"))
                 To ask the same peers from a terminal, run:
-                  \(siblingProgram("raftctl").shellQuoted) --config \
+                  \(pathOfBuiltProgram("raftctl").shellQuoted) --config \
                 \(directory.clusterFile.shellQuoted) state
                 Press Ctrl-C to stop the playground.
 

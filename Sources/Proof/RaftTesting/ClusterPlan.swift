@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftPOSIX
 
 /// The settings from which a test or a benchmark creates a ``Cluster`` of real processes.
 package struct ClusterPlan: Sendable {
@@ -57,8 +58,7 @@ package struct ClusterPlan: Sendable {
     /// The peer's service inherits that working directory.
     package static let clusterDirectoryWrapper: @Sendable (NodeID, String) -> [String] = {
         _, path in
-        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
-        return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
+        ["/bin/sh", "-c", "cd \(path.parentDirectory) && exec \"$0\" \"$@\""]
     }
 
     /// Creates a plan for `count` peers that run the given program, with ids that start at 1.

@@ -49,11 +49,3 @@ package final class TemporaryDirectory {
 
     deinit { Self.removeTree(at: path) }
 }
-
-/// Returns the path of a program that is in the same directory as the running executable.
-///
-/// Swift Package Manager puts all programs of a build, including the tests, into one directory.
-package func pathOfBuiltProgram(_ name: String) -> String {
-    let directory = FileUtilities.realPath("/proc/self/exe").split(separator: "/").dropLast()
-    return "/\(directory.joined(separator: "/"))/\(name)"
-}

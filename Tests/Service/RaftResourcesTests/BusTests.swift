@@ -1,4 +1,5 @@
 import RaftGuard
+import RaftPOSIX
 import Testing
 
 @testable import RaftResources

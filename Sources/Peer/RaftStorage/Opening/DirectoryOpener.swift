@@ -166,14 +166,7 @@ struct DirectoryPath {
     /// The path of the parent directory.
     ///
     /// The root directory is its own parent.
-    var parent: DirectoryPath {
-        let name = text.trimmingTrailing("/")
-        guard let slash = name.lastIndex(of: "/") else {
-            return DirectoryPath(text.hasPrefix("/") ? "/" : ".")
-        }
-        let parent = name[..<slash].trimmingTrailing("/")
-        return DirectoryPath(parent.isEmpty ? "/" : String(parent))
-    }
+    var parent: DirectoryPath { DirectoryPath(text.parentDirectory) }
 
     /// Creates the directory and any missing parent directories.
     func createWithParents(in files: some FileSystem) throws(SystemError) {
@@ -202,15 +195,6 @@ struct DirectoryPath {
                 continue
             }
         }
-    }
-}
-
-extension StringProtocol where SubSequence == Substring {
-    /// Returns the text with all trailing occurrences of this character removed.
-    fileprivate func trimmingTrailing(_ character: Character) -> Substring {
-        var rest = self[...]
-        while rest.last == character { rest.removeLast() }
-        return rest
     }
 }
 

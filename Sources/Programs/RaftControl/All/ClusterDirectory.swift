@@ -43,7 +43,7 @@ struct ClusterDirectory {
         let directory = given ?? ClusterConfiguration.systemDirectory
         var seen: Set<String> = []
         for name in try Self.fileNames(in: directory) {
-            let path = directory + (directory.hasSuffix("/") ? "" : "/") + name
+            let path = name.resolved(in: directory)
             if seen.insert(FileUtilities.realPath(path)).inserted {
                 loadFile(named: name, at: path)
             }

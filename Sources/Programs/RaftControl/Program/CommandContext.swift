@@ -152,7 +152,7 @@ struct CommandContext {
     /// `/etc/raft`.
     private func optionsToChoose(among paths: [String]) -> [String] {
         let choices = paths.map { path in
-            let name = String((path.split(separator: "/").last ?? "").dropLast(".json".count))
+            let name = String(path.lastPathComponent.dropLast(".json".count))
             return ClusterConfiguration.isValidClusterName(name)
                 ? "--cluster \(name)" : "--config \(path.shellQuoted)"
         }

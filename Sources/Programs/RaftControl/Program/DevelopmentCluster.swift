@@ -49,9 +49,8 @@ struct DevelopmentCluster {
     ///
     /// It is `nil` if the script's files have been removed.
     var configurationPath: String? {
-        guard FileUtilities.exists(appliedLink),
-            let name = FileUtilities.realPath(appliedLink).split(separator: "/").last
-        else { return nil }
+        guard FileUtilities.exists(appliedLink) else { return nil }
+        let name = FileUtilities.realPath(appliedLink).lastPathComponent
         let appliedPath = "\(runDirectory)/\(name)"
         return peersHaveLoadedCheckoutConfig(appliedPath: appliedPath) ? editablePath : appliedPath
     }
@@ -60,7 +59,7 @@ struct DevelopmentCluster {
     static func using(_ file: String) -> DevelopmentCluster? {
         if let current, current.uses(file) { return current }
         // From another directory, the user names CHECKOUT/cluster.json or a file in CHECKOUT/.run.
-        var prefix = file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
+        var prefix = file.directoryPrefix
         if ("/" + prefix).hasSuffix("/.run/") { prefix.removeLast(".run/".count) }
         let cluster = DevelopmentCluster(checkoutPrefix: prefix)
         guard FileUtilities.isOwnedByThisUser(cluster.runDirectory), cluster.uses(file) else {

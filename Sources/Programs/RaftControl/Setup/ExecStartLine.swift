@@ -45,7 +45,7 @@ struct ExecStartLine: Equatable {
 
     private init?(_ all: [Word]) {
         var words = all[...]
-        guard let program = words.first?.text, program.split(separator: "/").last == "raftd" else {
+        guard let program = words.first?.text, program.lastPathComponent == "raftd" else {
             return nil
         }
         while let word = words.popFirst() {

@@ -169,14 +169,11 @@ extension Installation {
     ///
     /// The result is `nil` if there is no such drop-in.
     private func overridingDropIn() throws -> String? {
-        let ownFileName = paths.dropIn.split(separator: "/").last ?? ""
-        return try runSystemctl("cat", paths.peerUnit).split(separator: "\n")
-            .filter { line in
-                let namesDropIn = line.hasPrefix("# /") && line.hasSuffix(".conf")
-                let fileName = line.split(separator: "/").last ?? ""
-                return namesDropIn && fileName > ownFileName
-            }
-            .map { String($0.dropFirst(2)) }.last {
+        try runSystemctl("cat", paths.peerUnit).split(separator: "\n")
+            .filter { $0.hasPrefix("# /") && $0.hasSuffix(".conf") }
+            .map { String($0.dropFirst(2)) }
+            .filter { $0.lastPathComponent > paths.dropIn.lastPathComponent }
+            .last {
                 (try? ExecStartLine(unit: readText(of: $0))) != nil
             }
     }

@@ -174,10 +174,3 @@ final class Installation {
             keepsAccess: keepsAccess)
     }
 }
-
-extension String {
-    /// The parent directory of this absolute path.
-    var parentDirectory: String {
-        "/" + split(separator: "/").dropLast().joined(separator: "/")
-    }
-}

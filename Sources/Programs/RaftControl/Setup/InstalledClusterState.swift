@@ -39,7 +39,7 @@ extension SetupPaths {
     /// Returns the paths of the cluster that has the given file, or `nil` unless that file is
     /// `/etc/raft/NAME.json`.
     init?(clusterFile path: String) {
-        self.init(name: String((path.split(separator: "/").last ?? "").dropLast(".json".count)))
+        self.init(name: String(path.lastPathComponent.dropLast(".json".count)))
         guard FileUtilities.realPath(path) == FileUtilities.realPath(clusterFile) else {
             return nil
         }

@@ -118,10 +118,9 @@ struct SocketStore: StoreAccess {
     /// Waits up to a second for the socket's directory to exist, because `raftd` recreates the
     /// directory if it has been removed.
     private func waitForSocketDirectory() throws {
-        guard let slash = path.lastIndex(of: "/") else { return }
-        let directory = String(path[...slash])
+        let directory = path.directoryPrefix
         let limit = Instant.now + min(timeout, .seconds(1))
-        while !FileUtilities.exists(directory) {
+        while !directory.isEmpty, !FileUtilities.exists(directory) {
             guard .now < limit else {
                 throw StoreProblem(
                     .fenced,

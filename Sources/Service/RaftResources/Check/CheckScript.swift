@@ -1,3 +1,5 @@
+internal import RaftPOSIX
+
 /// Lists the commands that a health check runs, including those of a shell script that it calls.
 enum CheckScript {
     /// The programs that run the command in their arguments on the same machine.

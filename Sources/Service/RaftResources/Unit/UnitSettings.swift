@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftPOSIX
 
 /// A unit's systemd properties, with checks of whether `raftd` can restrict the unit to the leader.
 ///

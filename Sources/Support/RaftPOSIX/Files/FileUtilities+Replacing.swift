@@ -26,7 +26,7 @@ extension FileUtilities {
         if fileExists {
             try systemCall("access", path) { unsafe access(target.systemString, W_OK) }
         }
-        let temporaryPath = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
+        let temporaryPath = "\(target.directoryPrefix).raft-\(UInt32.random(in: 0 ... .max)).new"
         let file = try openForWriting(
             temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : newPermissions)
         if fileExists {
@@ -87,7 +87,7 @@ extension FileUtilities {
     }
 
     private static func installationPath(for target: String) -> String {
-        let directory = directory(of: target)
+        let directory = target.directoryPrefix
         return "\(directory).\(target.dropFirst(directory.count)).new"
     }
 
@@ -123,7 +123,7 @@ extension FileUtilities {
         }
         // The file is complete whether or not the rename is flushed, so an unreadable directory is
         // not an error.
-        try? LocalFileSystem().openDirectory(directory(of: target) + ".").flush()
+        try? LocalFileSystem().openDirectory(target.directoryPrefix + ".").flush()
     }
 
     /// Follows symbolic links from this path, and returns the path at which they end.
@@ -137,14 +137,9 @@ extension FileUtilities {
             let count = unsafe readlink(target.systemString, &text, Int(PATH_MAX))
             guard count > 0 else { return target }
             let link = String(systemBytes: text.prefix(count).map { UInt8(bitPattern: $0) })
-            target = link.hasPrefix("/") ? link : directory(of: target) + link
+            target = link.hasPrefix("/") ? link : target.directoryPrefix + link
         }
         throw SystemError(call: "readlink", subject: path, number: ErrorNumber(rawValue: ELOOP))
-    }
-
-    /// Returns the path up to and including its last slash, or an empty string if it has no slash.
-    private static func directory(of path: String) -> String {
-        path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[..<$0]) + "/" } ?? ""
     }
 
     /// Appends text to a file, which is created if it is missing.

@@ -135,3 +135,10 @@ package enum FileUtilities {
         try file.write(all: Array(text.utf8), to: path)
     }
 }
+
+/// Returns the path of a program that is in the same directory as the running executable.
+///
+/// Swift Package Manager puts all programs of a build, including the tests, into one directory.
+package func pathOfBuiltProgram(_ name: String) -> String {
+    FileUtilities.realPath("/proc/self/exe").directoryPrefix + name
+}

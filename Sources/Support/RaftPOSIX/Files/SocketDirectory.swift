@@ -58,8 +58,7 @@ package struct SocketDirectory: Hashable, Sendable {
     /// Recreates the directory, and its parent if necessary, after somebody has removed it.
     package func recreateIfMissing() throws(SystemError) {
         guard !isIntact else { return }
-        let parent = SocketDirectory(
-            existing: String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))
+        let parent = SocketDirectory(existing: path.parentDirectory)
         if !FileUtilities.exists(parent.path) { try parent.create() }
         try create()
     }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCommandLine
+internal import RaftPOSIX
 internal import RaftResources
 
 extension SetupPlan {

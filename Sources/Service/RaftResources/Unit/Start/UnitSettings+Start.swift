@@ -1,3 +1,5 @@
+internal import RaftPOSIX
+
 // The other units, the mounts and the working directory that are involved when a unit starts.
 extension UnitSettings {
     /// The mount units that systemd adds as dependencies by itself, for example for `PrivateTmp=`

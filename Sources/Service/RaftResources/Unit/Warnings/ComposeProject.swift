@@ -1,3 +1,5 @@
+internal import RaftPOSIX
+
 /// The Compose files that a `docker compose` command reads.
 struct ComposeProject {
     /// Whether the Compose files give any container a restart policy.

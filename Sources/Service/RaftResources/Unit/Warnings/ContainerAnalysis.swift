@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftPOSIX
 
 /// Finds the containers that a systemd unit starts, and warns if they could outlive the lease.
 ///

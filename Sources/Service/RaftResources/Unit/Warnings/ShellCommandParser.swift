@@ -1,3 +1,5 @@
+internal import RaftPOSIX
+
 /// One program with its arguments, as run by a unit or by the unit's shell script.
 struct SimpleCommand: Hashable {
     let words: [String]
