@@ -7,9 +7,8 @@ struct ClusterDirectory {
 
     /// Creates the directory under a random name, so that several playgrounds can run at once.
     init() throws(SystemError) {
-        let parent = Environment.inherited["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
-        path = FileUtilities.realPath(parent) + "/raftplay-" + randomHexadecimal(digits: 12)
-        try LocalFileSystem().makeDirectory(path)
+        path = try FileUtilities.makeUniqueDirectory(
+            FileUtilities.temporaryDirectory + "/raftplay-")
     }
 
     var clusterFile: String { path + "/cluster.json" }
@@ -17,14 +16,7 @@ struct ClusterDirectory {
     func dataDirectory(of peer: NodeID) -> String { path + "/data-\(peer.number)" }
 
     /// Removes the directory and everything in it, as far as that is possible.
-    func remove() { Self.removeTree(path) }
-
-    private static func removeTree(_ path: String) {
-        // Removing fails for a directory, but not for a symbolic link, so no link is followed.
-        if (try? FileUtilities.remove(path)) != nil { return }
-        for name in (try? FileUtilities.names(in: path)) ?? [] { removeTree(path + "/" + name) }
-        FileUtilities.removeIfEmpty(path)
-    }
+    func remove() { try? FileUtilities.removeTree(path) }
 }
 
 /// Returns hexadecimal digits that nobody can guess.

@@ -13,9 +13,10 @@ package final class TemporaryDirectory {
     /// - Throws: The file system's error if the directory cannot be created.
     package init(isInMemory: Bool = true) throws {
         let name = "raft-\(ProcessID.current)-\(UInt64.random(in: 0 ..< 1 << 32))"
-        let usual = Environment.inherited["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
-        let parent = isInMemory && FileUtilities.isWritable("/dev/shm") ? "/dev/shm" : usual
-        path = "\(FileUtilities.realPath(parent))/\(name)"
+        let usesMemory = isInMemory && FileUtilities.isWritable("/dev/shm")
+        let parent =
+            usesMemory ? FileUtilities.realPath("/dev/shm") : FileUtilities.temporaryDirectory
+        path = "\(parent)/\(name)"
         try FileUtilities.makeReadableDirectory(path)
     }
 
@@ -41,11 +42,7 @@ package final class TemporaryDirectory {
     }
 
     /// Removes a file or a whole subdirectory, and does nothing if it does not exist.
-    package func remove(_ name: String) { Self.removeTree(at: file(name)) }
+    package func remove(_ name: String) { try? FileUtilities.removeTree(file(name)) }
 
-    private static func removeTree(at path: String) {
-        _ = try? CompletedProgram("/bin/rm", ["-rf", "--", path])
-    }
-
-    deinit { Self.removeTree(at: path) }
+    deinit { try? FileUtilities.removeTree(path) }
 }

@@ -104,13 +104,7 @@ final class HTTPClient {
 
     private func send(_ request: [UInt8]) throws {
         requestTime = .now
-        var rest = request[...]
-        while !rest.isEmpty {
-            guard case .written(let count) = try connection.write(rest) else {
-                throw Self.connectionClosedError
-            }
-            rest = rest.dropFirst(count)
-        }
+        try connection.write(all: request)
     }
 
     /// Reads from the connection once, and returns the body and the latency of the response.
@@ -118,7 +112,7 @@ final class HTTPClient {
     /// The result is `nil` if the response is not complete yet.
     private func readResponse() throws -> (body: [UInt8], latency: Duration)? {
         guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
-            throw Self.connectionClosedError
+            throw TimeoutError("the connection was closed")
         }
         received += bytes
         guard let response = ReceivedResponse(received) else { return nil }
@@ -129,6 +123,4 @@ final class HTTPClient {
         }
         return (response.body, Instant.now - requestTime)
     }
-
-    private static let connectionClosedError = TimeoutError("the connection was closed")
 }

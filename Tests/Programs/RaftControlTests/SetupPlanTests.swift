@@ -312,7 +312,7 @@ struct SetupPlanTests {
         for (mode, isReadable, count) in cases {
             var facts = try member()
             facts.files[paths.defaultKeyFile] = .init(
-                text: "secret", permissions: mode, owner: "7:7")
+                text: "secret", permissions: mode, user: 7, group: 7)
             facts.unreadableFiles = isReadable ? [] : [paths.defaultKeyFile]
             let resets = facts.accessResets(for: new)
             let write = try #require(SetupPlan.keyFileStep(for: new, on: facts))
@@ -384,7 +384,7 @@ struct SetupPlanTests {
     @Test("the commands that undo init restore replaced drop-ins and addresses")
     func undoCommands() throws {
         var facts = plainMachine
-        facts.files[gate] = .init(text: "old", permissions: 0o640, owner: "0:7")
+        facts.files[gate] = .init(text: "old", permissions: 0o640, group: 7)
         facts.addresses = [.init(cidr: "10.0.1.9/24", interface: "eth0")]
         let plan = SetupPlan.initializingCluster(initRequest, try setup(), on: facts)
         guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }

@@ -103,7 +103,8 @@ extension Installation {
     {
         let directory =
             isDryRun
-            ? try runInShell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
+            ? try FileUtilities.makeUniqueDirectory(Self.scratchDirectory + ".")
+            : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
         defer {
             // An interrupted command of an earlier release may have left a copy of the keys.

@@ -63,7 +63,7 @@ extension Installation {
         let allUnits = Array(Set(units + facts.gatedUnits))
         for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: unit) }
         for unit in [paths.peerUnit] + allUnits.map(\.description) {
-            facts.bootLinks[unit] = try bootLinks(of: unit)
+            facts.bootLinks[unit] = bootLinks(of: unit)
         }
         facts.runningUnits = try runningUnitsAndDependents(of: units.map(\.description))
         if let process = try peerProcessID() {
@@ -107,9 +107,10 @@ extension Installation {
             let content = try? FileUtilities.bytesAndPermissions(
                 of: path, atMost: Invitation.maximumSize)
         else { return nil }
+        let owner = try FileOwnership(of: path)
         return MachineFacts.FileSnapshot(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
-            owner: try runInShell("stat -L -c %u:%g \(path.shellQuoted)"))
+            user: owner.user, group: owner.group)
     }
 
     /// Finds out whether and how `systemctl` can enable and disable a unit.
@@ -135,16 +136,11 @@ extension Installation {
     /// much. It would also remove the link to a linked unit file, the links of the units in
     /// `Also=`, and the unit's aliases. Other units, drop-ins and invitations may refer to those
     /// aliases.
-    private func bootLinks(of unit: String) throws -> [MachineFacts.BootLink] {
-        try ["wants", "requires", "upholds"]
+    private func bootLinks(of unit: String) -> [MachineFacts.BootLink] {
+        ["wants", "requires", "upholds"]
             .flatMap { FileUtilities.paths(matching: "/etc/systemd/system/*.\($0)") }
             .map { "\($0)/\(unit)" }.filter(FileUtilities.exists)
-            .map { path in
-                let target = try CompletedProcess("readlink", [path])
-                return .init(
-                    path: path, target: target.hasSucceeded ? target.singleLineOutput : "../\(unit)"
-                )
-            }
+            .map { .init(path: $0, target: FileUtilities.linkTarget(of: $0) ?? "../\(unit)") }
     }
 
     /// Returns the running units among the given units and their dependents.

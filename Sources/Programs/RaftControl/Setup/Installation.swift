@@ -88,7 +88,7 @@ final class Installation {
     }
 
     func readText(of path: String) throws -> String {
-        String(systemBytes: try FileUtilities.read(path, atMost: Invitation.maximumSize))
+        try FileUtilities.text(of: path, atMost: Invitation.maximumSize)
     }
 
     /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.

@@ -161,7 +161,7 @@ struct SetupExecutor {
         case .enable(let unit): try runSystemctl("enable", unit)
         case .disable(let unit): try runSystemctl("disable", unit)
         case .link(let path, let unit):
-            try runInShell("ln -sfn \(path.shellQuoted) /etc/systemd/system/\(unit.shellQuoted)")
+            try FileUtilities.installLink(to: path, at: "/etc/systemd/system/\(unit)")
         case .announceStop(let units):
             console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
         case .runUndoCommand(let command): try runShellCommand(command)
@@ -170,7 +170,7 @@ struct SetupExecutor {
         case .setDataAside: try moveDataToBackupDirectory()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
-                try runInShell("rm -rf \(path.shellQuoted)")
+                try FileUtilities.removeTree(path)
             }
         case .releasePort:
             reservation?.release()
@@ -208,7 +208,7 @@ struct SetupExecutor {
         let hasSameAccess = present?.owner == file.owner && present?.permissions == file.permissions
         try installation.writeFile(
             file.text, to: path, permissions: file.permissions, keepsAccess: hasSameAccess)
-        try runInShell("chown \(file.owner) \(path.shellQuoted)")
+        try FileUtilities.setOwner(of: path, user: file.user, group: file.group)
     }
 
     /// Runs a shell command, and throws its output as an error if it fails.
@@ -263,7 +263,8 @@ struct SetupExecutor {
 
     /// Moves the content of the data directory to a backup directory, and prints the new location.
     ///
-    /// The directory itself is not moved, because it can be a mount point.
+    /// The directory itself is not moved, because it can be a mount point. In that case
+    /// `rename` fails, and `mv` copies the files.
     private func moveDataToBackupDirectory() throws {
         guard FileUtilities.exists(paths.dataDirectory) else { return }
         let target = "\(paths.dataDirectory).undone/\(WallClock.millisecondsSince1970)"

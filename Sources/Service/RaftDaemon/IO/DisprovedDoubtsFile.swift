@@ -13,8 +13,8 @@ package struct DisprovedDoubtsFile: Sendable {
 
     package init(in directory: String) {
         path = "\(directory)/disproved-doubts"
-        let bytes = (try? FileUtilities.read(path, atMost: 1 << 20)) ?? []
-        doubts = String(systemBytes: bytes).split(separator: "\n").map(String.init)
+        let text = (try? FileUtilities.text(of: path, atMost: 1 << 20)) ?? ""
+        doubts = text.split(separator: "\n").map(String.init)
     }
 
     mutating func add(_ disproved: [String]) {

@@ -84,8 +84,8 @@ struct ControlGroup {
 
     /// Returns whether a process is running, but neither in this group nor below it.
     func excludes(_ process: ProcessID) -> Bool {
-        let bytes = (try? FileUtilities.read("/proc/\(process)/cgroup", atMost: 1 << 16)) ?? []
-        let lines = String(systemBytes: bytes).split(separator: "\n")
+        let lines = ((try? FileUtilities.text(of: "/proc/\(process)/cgroup")) ?? "").split(
+            separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix("0::") }) else { return false }
         let isInside = line.split(separator: "/").contains(path.lastPathComponent[...])
         return !isInside && process.state != .ended

@@ -18,8 +18,7 @@ package struct MountTable: Hashable, Sendable {
     }
 
     package static var ofThisMachine: MountTable {
-        let table = (try? FileUtilities.read("/proc/self/mounts", atMost: .max)) ?? []
-        return MountTable(String(systemBytes: table))
+        MountTable((try? FileUtilities.text(of: "/proc/self/mounts")) ?? "")
     }
 
     /// Returns whether any access to this path triggers a mount.

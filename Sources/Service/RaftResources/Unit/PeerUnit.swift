@@ -62,7 +62,7 @@ package struct PeerUnit: Sendable {
         let dropIns = FileUtilities.paths(
             matching: "\(directory)/raftd@\(instance).service.d/*.conf")
         let deciding = dropIns.sorted().last { path in
-            let text = String(systemBytes: (try? FileUtilities.read(path, atMost: .max)) ?? [])
+            let text = (try? FileUtilities.text(of: path)) ?? ""
             return text.split(whereSeparator: \.isNewline).contains { $0.hasPrefix("ExecStart=") }
         }
         return deciding?.lastPathComponent == setupDropInName

@@ -3,6 +3,7 @@ import Glibc
 /// The owner and the permissions of a file or directory.
 package struct FileOwnership: Hashable, Sendable {
     package let user: UInt32
+    package let group: UInt32
 
     /// The permission bits, such as 0o640.
     package let permissions: UInt32
@@ -21,6 +22,7 @@ package struct FileOwnership: Hashable, Sendable {
         let flags = followsLink ? 0 : AT_SYMLINK_NOFOLLOW
         try systemCall("stat", path) { unsafe fstatat(AT_FDCWD, path.systemString, &status, flags) }
         user = status.st_uid
+        group = status.st_gid
         permissions = status.st_mode & 0o7777
         isSymbolicLink = status.st_mode & S_IFMT == S_IFLNK
     }

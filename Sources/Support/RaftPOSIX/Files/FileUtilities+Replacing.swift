@@ -79,6 +79,15 @@ extension FileUtilities {
         try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
     }
 
+    /// Creates a symbolic link, which atomically replaces any file or link at that path.
+    package static func installLink(to target: String, at path: String) throws(SystemError) {
+        let copy = installationPath(for: path)
+        try remove(copy)
+        defer { try? remove(copy) }
+        try systemCall("symlink", path) { unsafe symlink(target.systemString, copy.systemString) }
+        try systemCall("rename", path) { unsafe rename(copy.systemString, path.systemString) }
+    }
+
     /// Removes a file, and any copy that an interrupted `installFile` has left next to it.
     package static func uninstallFile(at path: String) throws(SystemError) {
         let copy = installationPath(for: path)
@@ -126,6 +135,14 @@ extension FileUtilities {
         try? LocalFileSystem().openDirectory(target.directoryPrefix + ".").flush()
     }
 
+    /// Returns the path that a symbolic link contains, or `nil` if this is no such link.
+    package static func linkTarget(of path: String) -> String? {
+        var text = [CChar](repeating: 0, count: Int(PATH_MAX))
+        let count = unsafe readlink(path.systemString, &text, Int(PATH_MAX))
+        guard count > 0 else { return nil }
+        return String(systemBytes: text.prefix(count).map { UInt8(bitPattern: $0) })
+    }
+
     /// Follows symbolic links from this path, and returns the path at which they end.
     ///
     /// The result is `nil` if the path refers to an open descriptor, as `/dev/stdout` does.
@@ -133,10 +150,7 @@ extension FileUtilities {
         var target = path
         for _ in 0...maximumSymlinkDepth {
             guard !target.hasPrefix("/proc/"), !target.hasPrefix("/dev/fd/") else { return nil }
-            var text = [CChar](repeating: 0, count: Int(PATH_MAX))
-            let count = unsafe readlink(target.systemString, &text, Int(PATH_MAX))
-            guard count > 0 else { return target }
-            let link = String(systemBytes: text.prefix(count).map { UInt8(bitPattern: $0) })
+            guard let link = linkTarget(of: target) else { return target }
             target = link.hasPrefix("/") ? link : target.directoryPrefix + link
         }
         throw SystemError(call: "readlink", subject: path, number: ErrorNumber(rawValue: ELOOP))
@@ -165,8 +179,8 @@ extension FileDescriptor {
         try self.init("open", path) { unsafe open(path.systemString, O_RDONLY | O_CLOEXEC) }
     }
 
-    /// Writes all the bytes to the open file, and names `path` in any error.
-    borrowing func write(all bytes: [UInt8], to path: String) throws(SystemError) {
+    /// Writes all the bytes to a file or a blocking stream, and names `path` in any error.
+    package borrowing func write(all bytes: [UInt8], to path: String? = nil) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
             guard case .written(let count) = try writeOnce(rest, to: rawValue, path: path) else {

@@ -35,9 +35,11 @@ package enum FileUtilities {
         try bytesAndPermissions(of: path, atMost: limit).bytes
     }
 
-    /// Reads a whole file as UTF-8 text, for example a file in `/proc`.
-    static func text(of path: String) throws(SystemError) -> String {
-        String(decoding: try read(path, atMost: .max), as: UTF8.self)
+    /// Reads a file as text, for example a file in `/proc`.
+    package static func text(of path: String, atMost limit: Int = .max) throws(SystemError)
+        -> String
+    {
+        String(systemBytes: try read(path, atMost: limit))
     }
 
     /// Returns the paths that match a shell pattern such as `/var/lib/raft/*`, in alphabetical
@@ -112,6 +114,46 @@ package enum FileUtilities {
         // The umask may have removed permissions. A failure is ignored, because some file systems
         // have no permissions.
         _ = unsafe chmod(path.systemString, 0o755)
+    }
+
+    /// The directory for temporary files, without symbolic links.
+    package static var temporaryDirectory: String {
+        realPath(Environment.inherited["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp")
+    }
+
+    /// Creates a private directory whose path is `prefix` and a random ending, and returns it.
+    package static func makeUniqueDirectory(_ prefix: String) throws(SystemError) -> String {
+        var path = (prefix + "XXXXXX").systemString
+        try systemCall("mkdir", prefix) { unsafe mkdtemp(&path) == nil ? -1 : 0 }
+        return String(systemBytes: path.dropLast().map { UInt8(bitPattern: $0) })
+    }
+
+    package static func setOwner(of path: String, user: UInt32, group: UInt32) throws(SystemError) {
+        try systemCall("chown", path) { unsafe chown(path.systemString, user, group) }
+    }
+
+    /// Removes a file or a whole directory if it exists, and follows no symbolic link.
+    ///
+    /// After a failure, it removes as much as it can, and then throws the first error.
+    package static func removeTree(_ path: String) throws {
+        try removeTree(path.systemString, in: AT_FDCWD, at: path)
+    }
+
+    /// Works relative to an open directory, so that the owner of a tree cannot lead root out of it
+    /// by replacing a directory with a link meanwhile.
+    private static func removeTree(_ name: [CChar], in parent: CInt, at path: String) throws {
+        if unsafe unlinkat(parent, name, 0) == 0 || errno == ENOENT { return }
+        guard errno == EISDIR else { throw SystemError(call: "unlink", subject: path) }
+        let directory = try FileDescriptor("open", path) {
+            unsafe openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+        }
+        let results = directoryEntries(path, includingHidden: true).map { entry in
+            Result {
+                try removeTree(entry.systemString, in: directory.rawValue, at: "\(path)/\(entry)")
+            }
+        }
+        for result in results { try result.get() }
+        try systemCall("rmdir", path) { unsafe unlinkat(parent, name, AT_REMOVEDIR) }
     }
 
     /// Removes a file if it exists.

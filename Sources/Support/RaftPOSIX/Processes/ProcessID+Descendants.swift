@@ -97,20 +97,21 @@ extension ProcessID {
     }
 }
 
-/// Lists a directory, leaving out names that begin with a dot.
+/// Lists a directory, by default without the names that begin with a dot.
 ///
 /// The result is empty if the directory cannot be read.
-func directoryEntries(_ path: String) -> [String] {
+func directoryEntries(_ path: String, includingHidden: Bool = false) -> [String] {
     guard let directory = unsafe opendir(path.systemString) else { return [] }
     defer { unsafe closedir(directory) }
     var names: [String] = []
     while let entry = unsafe readdir(directory) {
         let name = unsafe withUnsafePointer(to: &entry.pointee.d_name) { pointer in
             unsafe pointer.withMemoryRebound(to: CChar.self, capacity: 256) { text in
-                unsafe String(cString: text)
+                unsafe String(systemString: text)
             }
         }
-        if !name.hasPrefix(".") { names.append(name) }
+        let isSkipped = includingHidden ? name == "." || name == ".." : name.hasPrefix(".")
+        if !isSkipped { names.append(name) }
     }
     return names
 }

@@ -10,9 +10,11 @@ struct MachineFacts {
     struct FileSnapshot: Equatable {
         var text: String
         var permissions: UInt32 = 0o644
+        var user: UInt32 = 0
+        var group: UInt32 = 0
 
         /// The user and group that own the file, in the form that `chown` accepts.
-        var owner = "0:0"
+        var owner: String { "\(user):\(group)" }
     }
 
     /// A symbolic link that makes systemd start a unit at boot.

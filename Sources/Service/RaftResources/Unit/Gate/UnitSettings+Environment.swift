@@ -13,8 +13,8 @@ extension UnitSettings {
         if let file = (files + patterns).first(where: Self.isWritableByNonRoot) { return file }
 
         let lines = files.flatMap { file in
-            let bytes = (try? FileUtilities.read(file, atMost: 1 << 20)) ?? []
-            return String(systemBytes: bytes).split(whereSeparator: \.isNewline).map(String.init)
+            let text = (try? FileUtilities.text(of: file, atMost: 1 << 20)) ?? ""
+            return text.split(whereSeparator: \.isNewline).map(String.init)
         }
         return (self["Environment"].texts + lines).flatMap(dynamicLoaderPaths(in:))
             .first(where: Self.isWritableByNonRoot)

@@ -121,8 +121,8 @@ extension UnitSettings {
     /// These are the programs themselves, and the C library and the dynamic loader, which are found
     /// in this process's own memory map.
     private static let executablesOfGate: [String] = {
-        let maps = (try? FileUtilities.read("/proc/self/maps", atMost: .max)) ?? []
-        let libraries = String(systemBytes: maps).split(whereSeparator: \.isWhitespace).filter {
+        let maps = (try? FileUtilities.text(of: "/proc/self/maps")) ?? ""
+        let libraries = maps.split(whereSeparator: \.isWhitespace).filter {
             let name = String($0).lastPathComponent
             return name.hasPrefix("libc.so") || name.hasPrefix("ld-")
         }
