@@ -120,7 +120,8 @@ let package = Package(
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(
-            "Proof/RaftSimulation", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
+            "Proof/RaftSimulation", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration",
             "RaftGuard",
             "RaftHTTP", "RaftJSON", "RaftSafetyChecker", "RaftServer", "RaftService", "RaftStore",
             "RaftStoreClient", "RaftStoreHTTP", "RaftVerdict", "RaftWire"),

@@ -121,20 +121,3 @@ extension String {
             .map { $0.isEmpty ? "" : "  \($0)" }.joined(separator: "\n")
     }
 }
-
-extension [String] {
-    /// Joins the words into lines of at most the given width.
-    ///
-    /// A word that is longer than the width gets a line of its own.
-    fileprivate func wrappedLines(width: Int) -> [String] {
-        var lines: [String] = []
-        for word in self {
-            if let last = lines.last, last.count + 1 + word.count <= width {
-                lines[lines.count - 1] = "\(last) \(word)"
-            } else {
-                lines.append(word)
-            }
-        }
-        return lines
-    }
-}

@@ -20,12 +20,6 @@ extension String {
         }.joined()
     }
 
-    /// Returns the text right-aligned in the given width, or left-aligned if the width is negative.
-    package func padded(to width: Int) -> String {
-        let gap = String(repeating: " ", count: max(0, abs(width) - count))
-        return width < 0 ? self + gap : gap + self
-    }
-
     /// Whether the whole text looks like a cluster's secret key, or like several.
     package var looksLikeSecretKey: Bool { digitsIfHexadecimal >= Self.keyDigits.lowerBound }
 

@@ -1,3 +1,5 @@
+internal import RaftCommandLine
+
 /// A text table whose columns are as wide as their widest cell, and two spaces apart.
 ///
 /// If a row has fewer cells than the table has columns, its last cell is a note that may run across
@@ -93,13 +95,11 @@ struct Table {
     private func renderRow(_ row: [Cell], _ widths: [Int], _ paint: TextPainter) -> String {
         let lastFilled = row.lastIndex { !$0.text.isEmpty } ?? 0
         return row[...lastFilled].indices.map { column in
-            let text = row[column].text
-            let painted = paint(text, row[column].colour)
+            let painted = paint(row[column].text, row[column].colour)
             let isNote = row.count < columns.count && column == row.count - 1
             if isNote { return painted }
-            let space = String(repeating: " ", count: max(0, widths[column] - text.count))
-            if columns[column].isNumber { return space + painted }
-            return column == lastFilled ? painted : painted + space
+            if columns[column].isNumber { return painted.padded(to: widths[column]) }
+            return column == lastFilled ? painted : painted.padded(to: -widths[column])
         }.joined(separator: "  ")
     }
 }

@@ -1,18 +1,7 @@
+internal import RaftCommandLine
 internal import RaftJSON
 
 extension String {
-    /// The number of terminal columns that the text occupies, not counting colour escape sequences.
-    var visibleWidth: Int {
-        var width = 0
-        var isInEscape = false
-        for character in self {
-            if character == "\u{1B}" { isInEscape = true }
-            if !isInEscape { width += 1 }
-            if character == "m" { isInEscape = false }
-        }
-        return width
-    }
-
     /// Wraps the text at spaces to the given width, and puts `indent` before each line after the
     /// first.
     ///
@@ -26,15 +15,9 @@ extension String {
         let text = commands.sorted { $0.count > $1.count }.reduce(self) {
             $0.replacing(text: $1, with: $1.replacing(text: " ", with: unbreakableSpace))
         }
-        var lines: [String] = []
-        for word in text.split(separator: " " as Character).map(String.init) {
-            if let last = lines.last, last.visibleWidth + 1 + word.visibleWidth <= width {
-                lines[lines.count - 1] += " " + word
-            } else {
-                lines.append(lines.isEmpty ? word : indent + word)
-            }
-        }
-        return lines.map { $0.replacing(text: unbreakableSpace, with: " ") }
+        return text.split(separator: " " as Character).map(String.init)
+            .wrappedLines(width: width, indent: indent)
+            .map { $0.replacing(text: unbreakableSpace, with: " ") }
     }
 }
 

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCommandLine
 internal import RaftService
 internal import RaftGuard
 internal import RaftServer
@@ -144,7 +145,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     let text: String
 
     package var description: String {
-        "\(time)".leftPadded(to: 12) + "  \(subject.map { "\($0): " } ?? "")\(text)"
+        "\(time)".padded(to: 12) + "  \(subject.map { "\($0): " } ?? "")\(text)"
     }
 }
 

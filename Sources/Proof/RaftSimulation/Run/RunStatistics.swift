@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCommandLine
 
 /// The statistics of one or more simulation runs.
 package struct RunStatistics: Hashable, Sendable {
@@ -128,7 +129,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// Formats one line of the summary, so that the numbers of all lines end in the same column.
     private func summaryRow(_ name: String, _ number: Int) -> String {
-        name + " " + "\(number)".leftPadded(to: 40 - name.count)
+        name + " " + "\(number)".padded(to: max(0, 40 - name.count))
     }
 
     /// All statistics encoded in one line of text, for passing to another process.

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCommandLine
 
 /// The chronological record of a simulation run, which `raftsim --trace` prints.
 ///
@@ -85,7 +86,7 @@ extension Trace.Line: CustomStringConvertible {
     /// The line as text with the time in milliseconds, such as `  312.450  peer 2 votes for peer 1
     /// in term 4`.
     package var description: String {
-        "\(time)".leftPadded(to: 12) + "  \(subject) \(occurrence)"
+        "\(time)".padded(to: 12) + "  \(subject) \(occurrence)"
     }
 
     /// The name of the peer that the line is about, or "the network".
@@ -107,11 +108,5 @@ extension Trace.LineContent: CustomStringConvertible {
                 "* \(event.kindAndText.words)"
             }
         }
-    }
-}
-
-extension String {
-    func leftPadded(to width: Int) -> String {
-        String(repeating: " ", count: max(0, width - count)) + self
     }
 }
