@@ -59,7 +59,7 @@ struct CommandParsingTests {
         for line in [
             "-f a x", "-fa x", "-f=a x", "-df a x", "--file a x", "--file=a x", "$O -f a x",
         ] {
-            let arguments = DockerArguments(line.split(separator: " ").map(String.init)[...])
+            let arguments = ToolArguments(docker: line.split(separator: " ").map(String.init)[...])
             #expect(
                 arguments.values(of: "-f", "--file") + arguments.operands == ["a", "x"], "\(line)")
         }

@@ -1,31 +1,42 @@
-/// The options and operands of a program such as `grep`, which accepts them in any order.
+/// The options and operands of a program such as `grep` or `docker`.
 struct ToolArguments {
-    private var options: [(name: String, value: String)] = []
-    private(set) var operands: [String] = []
+    var options: [(name: String, value: String)] = []
+    var operands: [String] = []
 
-    /// Parses the words after the program's name, and leaves out the shell's redirections.
+    /// Parses the words after the program's name, which may have options and operands in any order.
     ///
-    /// `valued` lists the options that take a value, such as `-e` and `--regexp`.
+    /// `valued` lists the options that take a value, such as `-e` and `--regexp`. The shell's
+    /// redirections are left out.
     init(_ words: some Sequence<String>, valued: Set<String>) {
         var rest = Array(words)[...]
         while let word = rest.popFirst() {
             if word.drop(while: \.isNumber).hasPrefix(">") {
                 if word.hasSuffix(">") { _ = rest.popFirst() }
-            } else if word.hasPrefix("--") {
-                let name = String(word.prefix { $0 != "=" })
-                let attached = String(word.dropFirst(name.count + 1))
-                let takesNext = name == word && valued.contains(name)
-                options.append((name, takesNext ? rest.popFirst() ?? "" : attached))
             } else if word.hasPrefix("-") {
-                let switches = word.dropFirst().prefix { !valued.contains("-\($0)") }
-                options += switches.map { ("-\($0)", "") }
-                let tail = word.dropFirst(switches.count + 1)
-                guard let letter = tail.first else { continue }
-                let value = tail.count == 1 ? rest.popFirst() ?? "" : String(tail.dropFirst())
-                options.append(("-\(letter)", value))
+                addOptions(in: word, before: &rest, takesValue: valued.contains)
             } else {
                 operands.append(word)
             }
+        }
+    }
+
+    /// Adds the options in a word that begins with a dash, and takes a missing value from `rest`.
+    mutating func addOptions(
+        in word: String, before rest: inout ArraySlice<String>, takesValue: (String) -> Bool
+    ) {
+        if word.hasPrefix("--") {
+            let name = String(word.prefix { $0 != "=" })
+            let attached = String(word.dropFirst(name.count + 1))
+            let takesNext = name == word && takesValue(name)
+            options.append((name, takesNext ? rest.popFirst() ?? "" : attached))
+        } else {
+            // Short options can share a word, as in `-dp 80:80` and `-dp80:80`.
+            let switches = word.dropFirst().prefix { !takesValue("-\($0)") }
+            options += switches.map { ("-\($0)", "") }
+            let tail = word.dropFirst(switches.count + 1)
+            guard let letter = tail.first else { return }
+            let value = tail.count == 1 ? rest.popFirst() ?? "" : String(tail.dropFirst())
+            options.append(("-\(letter)", value))
         }
     }
 

@@ -18,7 +18,7 @@ struct ComposeProject {
     /// The array is empty if Compose looks for the default file names.
     private let namedFiles: [String]
 
-    init(_ arguments: DockerArguments, of command: SimpleCommand) {
+    init(_ arguments: ToolArguments, of command: SimpleCommand) {
         let flagged = arguments.values(of: "-f", "--file")
         let listed = (command.variables["COMPOSE_FILE"] ?? "").split(separator: ":").map(
             String.init)

@@ -24,16 +24,16 @@ struct DockerCommand {
     /// Whether the command returns while its container still runs.
     let isDetached: Bool
 
-    private let arguments: DockerArguments
+    private let arguments: ToolArguments
 
     /// Parses a Docker command, or returns `nil` for another program or an irrelevant subcommand
     /// such as `docker pull`.
     init?(_ command: SimpleCommand) {
         guard Self.programs.contains(command.program) else { return nil }
-        var global = DockerArguments(command.words.dropFirst())
+        var global = ToolArguments(docker: command.words.dropFirst())
         let isCompose = command.program == "docker-compose" || global.operands.first == "compose"
         if ["compose", "container"].contains(global.operands.first) {
-            global = DockerArguments(global.operands.dropFirst())
+            global = ToolArguments(docker: global.operands.dropFirst())
         }
         guard let action = global.operands.first.flatMap(Subcommand.init) else { return nil }
         self.action = action
@@ -46,7 +46,7 @@ struct DockerCommand {
         let rest = global.operands.dropFirst().filter {
             action != .start || !["-a", "-ai", "-ia", "--attach"].contains($0)
         }
-        let arguments = DockerArguments(rest[...])
+        let arguments = ToolArguments(docker: rest[...])
         self.arguments = arguments
         isDetached =
             switch action {
@@ -84,18 +84,11 @@ struct DockerCommand {
     var waitsForContainer: Bool { action == .run && !isDetached }
 }
 
-/// The arguments of a Docker command, split into the leading options and the remaining operands.
-///
-/// Everything from the first operand on belongs to a subcommand or to the container. For example,
-/// `docker run app --restart always` does not set a restart policy.
-struct DockerArguments {
-    private var options: [(name: String, value: String)] = []
-    private(set) var operands: [String] = []
-
+extension ToolArguments {
     /// The Docker options that take no value.
     ///
     /// All other options are assumed to take one.
-    private static let switches: Set = [
+    private static let dockerSwitches: Set = [
         "-d", "-i", "-t", "-P", "-q", "-D", "--detach", "--interactive", "--tty", "--rm", "--init",
         "--privileged", "--read-only", "--publish-all", "--quiet", "--no-healthcheck",
         "--oom-kill-disable", "--sig-proxy", "--disable-content-trust", "--use-api-socket",
@@ -106,30 +99,20 @@ struct DockerArguments {
         "--quiet-pull", "--wait",
     ]
 
-    init(_ words: ArraySlice<String>) {
+    /// Splits the arguments of a Docker command into the leading options and the operands.
+    ///
+    /// Everything from the first operand on belongs to a subcommand or to the container. For
+    /// example, `docker run app --restart always` does not set a restart policy.
+    init(docker words: ArraySlice<String>) {
         var rest = words
         // A variable whose value is unknown usually holds further options.
         while let word = rest.first, word.hasPrefix("-") || word.hasPrefix("$") {
             rest.removeFirst()
-            if word.hasPrefix("--") {
-                let name = String(word.prefix { $0 != "=" })
-                let isComplete = name != word || Self.switches.contains(name)
-                let value = isComplete ? String(word.dropFirst(name.count + 1)) : rest.popFirst()
-                options.append((name, value ?? ""))
-            } else if word.hasPrefix("-") {
-                // Short options can share a word, as in `-dp 80:80` and `-dp80:80`.
-                let letters = word.dropFirst().prefix { Self.switches.contains("-\($0)") }
-                for letter in letters { options.append(("-\(letter)", "")) }
-                let tail = word.dropFirst(letters.count + 1)
-                guard let letter = tail.first else { continue }
-                let attached = String(tail.dropFirst().drop { $0 == "=" })
-                options.append(("-\(letter)", attached.isEmpty ? rest.popFirst() ?? "" : attached))
-            }
+            guard word.hasPrefix("-") else { continue }
+            addOptions(in: word, before: &rest) { !Self.dockerSwitches.contains($0) }
         }
+        // Docker reads `-f=a` as `-fa`.
+        options = options.map { ($0.name, String($0.value.drop { $0 == "=" })) }
         operands = Array(rest)
-    }
-
-    func values(of names: String...) -> [String] {
-        options.filter { names.contains($0.name) }.map(\.value)
     }
 }
