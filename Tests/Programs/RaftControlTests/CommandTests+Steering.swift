@@ -190,7 +190,7 @@ extension CommandTests {
                 $0.editReport = {
                     $0.isDrained = $0.isLeader
                     $0.command = CommandReport(state: .running, timeInState: .zero)
-                    $0.command?.commandEndInPause = .resign
+                    $0.command?.commandEndInPause = "resign"
                 }
             }
             #expect(

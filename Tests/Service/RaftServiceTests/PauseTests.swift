@@ -109,7 +109,7 @@ import Testing
             var rig = Rig.running(policy)
             #expect(rig.state()?.command?.commandEndInPause == nil)
             _ = rig.sendControlRequest(.pause(true))
-            #expect(rig.state()?.command?.commandEndInPause?.rawValue == policy.rawValue)
+            #expect(rig.state()?.command?.commandEndInPause == policy.rawValue)
         }
         var rig = paused()
         #expect(rig.state()?.command?.commandEndInPause == nil)

@@ -196,7 +196,6 @@ private let pinnedStrings: [Strings] = [
             "mayEscape", "unsignedWithoutKeys", "evenNumber", "singlePeer",
         ]),
     Strings(BootstrapBlocker.self, ["missingKey", "silentPeers"]),
-    Strings(CommandReport.EndReaction.self, ["restart", "resign", "exit"]),
     Strings(CommandReport.PassOverReason.self, ["links", "restart"]),
     Strings(CommandReport.StandbyState.self, ["warming", "ready", "answered"]),
     Strings(

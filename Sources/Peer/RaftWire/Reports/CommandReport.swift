@@ -47,11 +47,6 @@ package struct CommandReport: Hashable, Sendable {
         case restartPolicy = "restart"
     }
 
-    /// What a peer does when its command ends, which is the value of `--on-exit`.
-    package enum EndReaction: String, Hashable, Sendable, CaseIterable {
-        case restart, resign, exit
-    }
-
     /// What the health check says about the user's server on one machine.
     package enum CheckState: String, Hashable, Sendable, CaseIterable {
         case pending, passing, failing
@@ -240,8 +235,9 @@ package struct CommandReport: Hashable, Sendable {
 
     /// What the peer does if its command ends, in spite of the pause.
     ///
-    /// It is `nil` unless the peer is paused and the service is a command.
-    package var commandEndInPause: EndReaction?
+    /// It is `nil` unless the peer is paused and the service is a command. The value is that of
+    /// `--on-exit`.
+    package var commandEndInPause: String?
 
     /// Whether the work of a `RaftPeer` has returned in the term that the peer leads.
     ///
@@ -331,7 +327,7 @@ extension CommandReport: WireObject {
         failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
         standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
         passOverReason = try fields.textIfPresent("passedOver").flatMap(PassOverReason.init)
-        commandEndInPause = try fields.textIfPresent("onExit").flatMap(EndReaction.init)
+        commandEndInPause = try fields.textIfPresent("onExit")
         hasWorkReturned = try fields.flagIfPresent("returned")
         reportedHealth =
             try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
@@ -377,7 +373,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")
         fields.writeIfPresent(passOverReason?.rawValue, "passedOver")
-        fields.writeIfPresent(commandEndInPause?.rawValue, "onExit")
+        fields.writeIfPresent(commandEndInPause, "onExit")
         fields.writeIfSet(hasWorkReturned, "returned")
         if let reportedHealth { try fields.write(reportedHealth, "health") }
     }

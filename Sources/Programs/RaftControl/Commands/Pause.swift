@@ -54,7 +54,7 @@ extension Command {
         let lines = [
             "\(name) is paused until you run: \(client.configuration.raftctl("resume"))",
             command?.check?.noticeAfterPause,
-            command?.commandEndInPause?.noticeAfterPause,
+            command?.commandEndInPause.flatMap(ExitPolicy.init)?.noticeAfterPause,
             report?.isDrained == true
                 ? "This machine is drained, so it still hands over as soon as another one can take "
                     + "over. To prevent that, undrain it."
@@ -141,7 +141,7 @@ extension CommandReport.CheckState {
     }
 }
 
-extension CommandReport.EndReaction {
+extension ExitPolicy {
     fileprivate var noticeAfterPause: String {
         let consequence =
             switch self {

@@ -43,13 +43,8 @@ extension LeaderCommand {
         return isPaused && run.state == .starting ? .idle : run.state
     }
 
-    private var commandEndInPause: CommandReport.EndReaction? {
-        guard isPaused, settings.plan.service == .command else { return nil }
-        return switch settings.exitPolicy {
-        case .restart: .restart
-        case .resign: .resign
-        case .exit: .exit
-        }
+    private var commandEndInPause: String? {
+        isPaused && settings.plan.service == .command ? settings.exitPolicy.rawValue : nil
     }
 
     private var reportedStateStart: Instant {
