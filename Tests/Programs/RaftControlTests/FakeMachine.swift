@@ -132,7 +132,7 @@ final class FakeMachine {
     /// The process blocks SIGHUP, so that `isPeerReloaded` can see the signal.
     func startPeerProcess(_ service: String) throws {
         let process = try ChildProcess(
-            CompletedProcess.launchSettings("env", ["--block-signal=HUP", "sleep", "600"]))
+            CompletedProgram.launchSettings("env", ["--block-signal=HUP", "sleep", "600"]))
         let id = process.id
         peerProcess = consume process
         try shell(
@@ -202,7 +202,9 @@ final class FakeMachine {
                 ! -type d -printf '%p %g:%m\n' 2>/dev/null
             """#
         var files: [String: String] = [:]
-        for line in try CompletedProcess("sh", ["-c", command]).output.split(separator: "\n") {
+        for line in try CompletedProgram(running: "sh", ["-c", command]).output.split(
+            separator: "\n")
+        {
             let words = line.split(separator: " ").map(String.init)
             files[words[0]] = "\(words[1]) \(try FileUtilities.read(words[0], atMost: 1 << 16))"
         }

@@ -263,7 +263,8 @@ struct SetupPlanTests {
                 ["--floating-ip", "10.0.1.9", "--check-command", check])
             let advice = try #require(service.adviceAfterFailedCheck(cluster: "web")).printable
             let pasted = try #require(advice.split(separator: "web --check-command ").last)
-            #expect(try CompletedProcess("sh", ["-c", "printf %s \(pasted)"]).output == check)
+            #expect(
+                try CompletedProgram(running: "sh", ["-c", "printf %s \(pasted)"]).output == check)
         }
     }
 

@@ -482,8 +482,8 @@ struct UpdateTests {
                 systemctl() { :; }
 
                 """
-            let run = try CompletedProcess(
-                "/bin/sh", ["-c", shell + instructions.commands.joined(separator: "\n")])
+            let run = try CompletedProgram(
+                running: "/bin/sh", ["-c", shell + instructions.commands.joined(separator: "\n")])
             #expect(run.hasSucceeded == (failingStep == "nothing"), "\(run.output)")
             let lines = run.output.split(separator: "\n")
             for host in ["db1", "db2", "db3"] {

@@ -82,7 +82,7 @@ extension Installation {
     func validatedExecStartLine() throws -> ExecStartLine {
         let line = try execStartLine()
         let words = line.machineArguments.dropFirst().map { $0.text ?? $0.spelling }
-        let parsed = try CompletedProcess(line.program, [Flag.version.name] + words)
+        let parsed = try CompletedProgram(running: line.program, [Flag.version.name] + words)
         let stray = zip([""] + words, words).first {
             !$0.hasPrefix("-") && !$1.hasPrefix("-") && !$1.hasPrefix("$")
         }
@@ -118,7 +118,7 @@ extension Installation {
         let keys = try files.keyFileText.map { try UnnamedFile($0, in: directory) }
         defer { withExtendedLifetime(keys) {} }
         if let keys { arguments += ["--key-file", keys.path] }
-        let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
+        let check = try CompletedProgram(running: raftd, arguments + service.raftdArguments)
         let report = check.output.split(separator: "\n")
             .compactMap { try? JSONParser.parseValue(String($0).systemBytes) }.last
         func reportedMessages(_ key: String) -> [String] {

@@ -42,7 +42,8 @@ extension Installation {
             # Any other status means that the test itself has failed, which says nothing of the file.
             [ $? -ne 1 ]
             """#
-        return try CompletedProcess("sh", ["-c", script, "sh", path, user] + groups).hasSucceeded
+        return try CompletedProgram(running: "sh", ["-c", script, "sh", path, user] + groups)
+            .hasSucceeded
     }
 
     /// The paths of the data directory and its entries.

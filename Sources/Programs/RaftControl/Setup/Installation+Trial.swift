@@ -77,7 +77,8 @@ extension Installation {
         var failure: String?
         for _ in 0..<min(3, options.checkPlan.failures) {
             if failure != nil { Poll.sleep(for: .milliseconds(200)) }
-            let run = try CompletedProcess("sh", arguments + variables + ["/bin/sh", "-c", check])
+            let run = try CompletedProgram(
+                running: "sh", arguments + variables + ["/bin/sh", "-c", check])
             if run.hasSucceeded { return nil }
             let hasTimedOut = run.exit == .status(Self.timeoutStatus)
             failure =

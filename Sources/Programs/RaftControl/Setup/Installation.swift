@@ -93,7 +93,7 @@ final class Installation {
 
     /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.
     func execStartLine() throws -> ExecStartLine {
-        let systemctlCat = try CompletedProcess("systemctl", ["cat", paths.peerUnit])
+        let systemctlCat = try CompletedProgram(running: "systemctl", ["cat", paths.peerUnit])
         guard systemctlCat.hasSucceeded, let line = ExecStartLine(unit: systemctlCat.output) else {
             throw CommandError(
                 "\(paths.peerUnit) is missing, or does not start raftd; install the package, and see "

@@ -213,7 +213,7 @@ struct SetupExecutor {
 
     /// Runs a shell command, and throws its output as an error if it fails.
     private func runShellCommand(_ command: String) throws {
-        let run = try CompletedProcess("sh", ["-c", command])
+        let run = try CompletedProgram(running: "sh", ["-c", command])
         guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }
     }
 
@@ -228,7 +228,8 @@ struct SetupExecutor {
     }
 
     private func restartPeer() throws {
-        guard try !CompletedProcess("systemctl", ["restart", paths.peerUnit]).hasSucceeded else {
+        guard try !CompletedProgram(running: "systemctl", ["restart", paths.peerUnit]).hasSucceeded
+        else {
             return
         }
         throw CommandError(
@@ -249,7 +250,7 @@ struct SetupExecutor {
         let arguments =
             ["--config", file, "--data-dir", paths.dataDirectory, "--id", "\(id)"]
             + ["--listen", "127.0.0.1:0", "--log-level", "error"]
-        var peer = try ChildProcess(CompletedProcess.launchSettings(raftd, arguments))
+        var peer = try ChildProcess(CompletedProgram.launchSettings(raftd, arguments))
         let deadline = Instant.now + .seconds(60)
         while installation.installedState.record == nil {
             guard try peer.reap() == nil, .now < deadline else {

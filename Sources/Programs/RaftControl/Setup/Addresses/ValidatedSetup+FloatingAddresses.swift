@@ -69,7 +69,7 @@ extension ValidatedSetup {
         for address in configuration.peers.map(\.address)
         where address.isLinkLocalName && !accepted.contains(where: { $0.host == address.host }) {
             let script = ["-c", Self.multicastTestScript, "sh", address.host]
-            guard try CompletedProcess("sh", script).hasSucceeded else { continue }
+            guard try CompletedProgram(running: "sh", script).hasSucceeded else { continue }
             throw CommandError(
                 "\(address.host) comes from multicast DNS, which would answer with the floating "
                     + "address while that machine leads; use the machines' IP addresses instead of "

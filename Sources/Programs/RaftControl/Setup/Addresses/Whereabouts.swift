@@ -108,8 +108,8 @@ extension Whereabouts {
         survey.reports.merge(found.reports) { $1 }
         survey.closedPorts.formUnion(found.closedPorts)
         for address in addresses where found.hasMachine(at: address) && !isLocal(address) {
-            let neighbour = try? CompletedProcess(
-                "ip", ["neighbour", "show", "to", address.hostText])
+            let neighbour = try? CompletedProgram(
+                running: "ip", ["neighbour", "show", "to", address.hostText])
             let words = neighbour?.output.split(whereSeparator: \.isWhitespace) ?? []
             hardwareAddresses[address] = words.drop { $0 != "lladdr" }.dropFirst().first
                 .map(String.init)

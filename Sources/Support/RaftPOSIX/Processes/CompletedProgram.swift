@@ -1,6 +1,4 @@
-package import RaftPOSIX
 internal import Raft
-internal import RaftClient
 
 /// The exit status and output of a program that has run to completion.
 package struct CompletedProgram: Hashable, Sendable {
@@ -11,27 +9,27 @@ package struct CompletedProgram: Hashable, Sendable {
     /// Runs a program, and waits until it has exited and has closed its standard output and
     /// standard error.
     ///
-    /// - Throws: ``TimeoutError`` if that takes longer than `limit`, in which case the program is
-    ///   killed.
+    /// With `mergesStreams`, both go to `output`. After `limit`, the program is killed, and this
+    /// throws an error.
     package init(
-        _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)
+        _ launch: LaunchConfiguration, mergesStreams: Bool = false, upTo limit: Duration? = nil
     ) throws {
-        let end = Instant.now + limit
+        let end = limit.map { Instant.now + $0 }
         let output = try OutputCapture()
         let error = try OutputCapture()
-        var process = try ChildProcess(
-            LaunchConfiguration(
-                program, arguments, standardOutput: output.writer?.rawValue,
-                standardError: error.writer?.rawValue, diesWithParent: true))
+        var launch = launch
+        launch.standardOutput = output.writer?.rawValue
+        launch.standardError = (mergesStreams ? output : error).writer?.rawValue
+        var process = try ChildProcess(launch)
         // Close this process's copies of the write ends, or the pipes would stay open after the
         // program exits.
         output.writer = nil
         error.writer = nil
         // Read both pipes at the same time, so that the program never blocks on a full pipe.
         while output.isOpen || error.isOpen {
-            guard Instant.now < end else {
-                throw TimeoutError(
-                    "a program is still running, and has printed: \(output.text)\(error.text)")
+            if let end, Instant.now >= end {
+                let subject = "a program that has printed \(output.text)\(error.text)"
+                throw SystemError(call: "wait for", subject: subject, number: .timedOut)
             }
             let open = [output, error].filter { $0.isOpen }
             _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end)
@@ -40,6 +38,13 @@ package struct CompletedProgram: Hashable, Sendable {
         self.output = output.text
         self.error = error.text
         exit = try process.wait()
+    }
+
+    /// Runs a program that is expected to end soon, and that does not outlive this process.
+    package init(_ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10))
+        throws
+    {
+        try self.init(LaunchConfiguration(program, arguments, diesWithParent: true), upTo: limit)
     }
 }
 
@@ -50,7 +55,7 @@ private final class OutputCapture {
     private(set) var isOpen = true
     private var bytes: [UInt8] = []
 
-    var text: String { String(decoding: bytes, as: UTF8.self) }
+    var text: String { String(systemBytes: bytes) }
 
     init() throws {
         var pipe = try Pipe()

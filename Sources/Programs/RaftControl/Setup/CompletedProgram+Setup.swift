@@ -1,12 +1,8 @@
-internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// A completed run of an external program, such as `systemctl`, that a setup command has started.
-struct CompletedProcess {
-    let exit: ChildExit
-    let output: String
-
+// The setup commands run programs such as `systemctl` as a unit would.
+extension CompletedProgram {
     var hasSucceeded: Bool { exit == .status(0) }
 
     /// The environment variables that systemd gives to a unit.
@@ -18,26 +14,8 @@ struct CompletedProcess {
 
     /// Runs a program and waits for it to exit, collecting both its standard output and its
     /// standard error in `output`.
-    init(_ program: String, _ arguments: [String]) throws {
-        var pipe = try Pipe()
-        let reader = pipe.takeReader()
-        var child = try Self.startChildProcess(
-            program, arguments, writingOutputTo: pipe.takeWriter())
-        output = String(systemBytes: try reader.readToEnd())
-        exit = try child.wait()
-    }
-
-    private static func startChildProcess(
-        _ program: String, _ arguments: [String],
-        writingOutputTo writer: consuming FileDescriptor
-    ) throws -> ChildProcess {
-        try writer.makeBlocking()
-        var launch = launchSettings(program, arguments)
-        launch.standardOutput = writer.rawValue
-        launch.standardError = writer.rawValue
-        let child = try ChildProcess(launch)
-        _ = consume writer
-        return child
+    init(running program: String, _ arguments: [String]) throws {
+        try self.init(Self.launchSettings(program, arguments), mergesStreams: true)
     }
 
     /// Returns the settings for launching a program in the environment of a systemd unit.
@@ -58,7 +36,7 @@ struct CompletedProcess {
 /// Runs `systemctl` and returns its output, or throws an error if it fails.
 @discardableResult
 func runSystemctl(_ arguments: String...) throws -> String {
-    let run = try CompletedProcess("systemctl", arguments)
+    let run = try CompletedProgram(running: "systemctl", arguments)
     guard run.hasSucceeded else {
         throw CommandError("systemctl \(arguments.joined(separator: " ")): \(run.singleLineOutput)")
     }
@@ -68,7 +46,7 @@ func runSystemctl(_ arguments: String...) throws -> String {
 /// Runs a shell command and returns its output as a single line, or throws an error if it fails.
 @discardableResult
 func runInShell(_ command: String) throws -> String {
-    let run = try CompletedProcess("sh", ["-c", command])
+    let run = try CompletedProgram(running: "sh", ["-c", command])
     guard run.hasSucceeded else { throw CommandError("\(command): \(run.singleLineOutput)") }
     return run.singleLineOutput
 }
