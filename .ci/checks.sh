@@ -34,7 +34,7 @@ refuse_import() {
 imports() {
     refuse_import '[A-Za-z_]+' Sources/Raft
     refuse_import '[A-BD-QS-Za-z_][A-Za-z_]*|Raft([A-SU-Z][A-Za-z]*)?' Sources/Peer/RaftAuthentication # All but CRaftBytes and RaftText.
-    refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/RaftPOSIX/'
+    refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/Raft(POSIX|Address)/'
     refuse_import 'Foundation[A-Za-z]*|XCTest' Sources
     # The thread sanitizer crashes now and then on an empty value that generic code passes on.
     if git grep -n SystemRandomNumberGenerator -- 'Sources/*.swift'; then fail "use SystemGenerator"; fi

@@ -1,3 +1,5 @@
+import Glibc
+
 /// An IPv4 or IPv6 address with a port.
 ///
 /// This is a plain value that makes no system calls, so the simulator and other code without I/O
@@ -134,34 +136,17 @@ extension SocketAddress: CustomStringConvertible {
     /// The IP address as text, without brackets or a port.
     package var hostText: String {
         switch host {
-        case .ipv4(let bits):
-            stride(from: 24, through: 0, by: -8).map { "\(bits >> $0 & 255)" }
-                .joined(separator: ".")
+        case .ipv4(let bits): Self.text(of: [bits], family: AF_INET)
         case .ipv6(let high, let low, let scope):
-            Self.formatIPv6([high, low].flatMap(Self.sixteenBitGroups))
-                + (scope == 0 ? "" : "%\(scope)")
+            Self.text(of: [high, low], family: AF_INET6) + (scope == 0 ? "" : "%\(scope)")
         }
     }
 
-    private static func sixteenBitGroups(of bits: UInt64) -> [UInt64] {
-        stride(from: 48, through: 0, by: -16).map { bits >> UInt64($0) & 0xFFFF }
-    }
-
-    /// Formats the eight 16-bit groups of an IPv6 address, replacing the longest run of two or more
-    /// zero groups with `::`.
-    ///
-    /// If several runs are equally long, the first one is replaced.
-    private static func formatIPv6(_ groups: [UInt64]) -> String {
-        func hexadecimal(_ groups: some Sequence<UInt64>) -> String {
-            groups.map { String($0, radix: 16) }.joined(separator: ":")
+    private static func text(of words: [some FixedWidthInteger], family: CInt) -> String {
+        var text = [UInt8](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+        _ = unsafe words.map(\.bigEndian).withUnsafeBytes {
+            unsafe inet_ntop(family, $0.baseAddress, &text, socklen_t(INET6_ADDRSTRLEN))
         }
-        var gap = 0..<0
-        for start in groups.indices {
-            let length = groups[start...].prefix { $0 == 0 }.count
-            if length > max(1, gap.count) { gap = start..<start + length }
-        }
-        guard !gap.isEmpty else { return hexadecimal(groups) }
-        return hexadecimal(groups[..<gap.lowerBound]) + "::"
-            + hexadecimal(groups[gap.upperBound...])
+        return String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
     }
 }
