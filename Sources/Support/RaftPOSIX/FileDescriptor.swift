@@ -129,6 +129,22 @@ extension FileDescriptor {
     {
         try writeOnce(bytes, to: rawValue)
     }
+
+    /// Writes all the bytes, waits for as long as that takes, and names `path` in any error.
+    package borrowing func write(all bytes: [UInt8], to path: String? = nil) throws(SystemError) {
+        try writeAll(bytes, to: rawValue, path: path)
+    }
+}
+
+func writeAll(_ bytes: [UInt8], to descriptor: CInt, path: String? = nil) throws(SystemError) {
+    var rest = bytes[...]
+    while !rest.isEmpty {
+        switch try writeOnce(rest, to: descriptor, path: path) {
+        case .written(let count): rest.removeFirst(count)
+        case .wouldBlock: _ = Poll.isWritable(descriptor, until: nil)
+        case .ended: throw SystemError(call: "write", subject: path, number: .brokenPipe)
+        }
+    }
 }
 
 /// Makes a single `write` call on a raw descriptor, which may accept only some of the bytes.

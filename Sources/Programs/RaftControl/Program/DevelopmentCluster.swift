@@ -129,11 +129,8 @@ struct DevelopmentCluster {
     /// Returns the command line of the process that a pid file names, or an empty array if there is
     /// no such process.
     private func commandLine(ofPidFile path: String) -> [String] {
-        guard let bytes = try? FileUtilities.read(path, atMost: 32),
-            let process = UInt32(String(systemBytes: bytes.prefix { $0 != UInt8(ascii: "\n") })),
-            let arguments = try? FileUtilities.read("/proc/\(process)/cmdline", atMost: 1 << 16)
-        else { return [] }
-        return arguments.split(separator: 0).map { String(systemBytes: $0) }
+        let number = (try? FileUtilities.text(of: path, atMost: 32))?.prefix { $0 != "\n" }
+        return number.flatMap { CInt($0) }.flatMap(ProcessID.init)?.commandLine ?? []
     }
 
     /// Returns whether the peers have loaded the current contents of the checkout's `cluster.json`.

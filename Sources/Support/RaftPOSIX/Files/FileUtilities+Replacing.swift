@@ -178,15 +178,4 @@ extension FileDescriptor {
     package init(reading path: String) throws(SystemError) {
         try self.init("open", path) { unsafe open(path.systemString, O_RDONLY | O_CLOEXEC) }
     }
-
-    /// Writes all the bytes to a file or a blocking stream, and names `path` in any error.
-    package borrowing func write(all bytes: [UInt8], to path: String? = nil) throws(SystemError) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            guard case .written(let count) = try writeOnce(rest, to: rawValue, path: path) else {
-                throw SystemError(call: "write", subject: path, number: .brokenPipe)
-            }
-            rest.removeFirst(count)
-        }
-    }
 }

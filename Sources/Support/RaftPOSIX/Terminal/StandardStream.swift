@@ -103,14 +103,7 @@ package enum StandardStream: Hashable, Sendable {
     /// - Throws: ``SystemError``, if the reader is gone, the disk is full, or the stream was
     ///   already closed when this process started.
     package func print(_ bytes: [UInt8]) throws(SystemError) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            switch try writeOnce(rest, to: descriptor) {
-            case .written(let count): rest.removeFirst(count)
-            case .wouldBlock: _ = Poll.isWritable(descriptor, until: nil)
-            case .ended: throw SystemError(call: "write", number: .brokenPipe)
-            }
-        }
+        try writeAll(bytes, to: descriptor)
     }
 
     /// Writes as much of the text as the stream accepts within `timeout`, so that a stalled reader
