@@ -198,10 +198,8 @@ extension FakePeers.State {
             editReport(&report)
             return .state(report)
         case .transfer where !transferRefusals.isEmpty:
-            return .transfer(
-                ControlReply(
-                    isAccepted: false, leader: leader.map { NodeID($0) }, term: Term(term),
-                    reason: transferRefusals.removeFirst()))
+            let reason = transferRefusals.removeFirst()
+            return .transfer(controlReply(refusal: reason))
         case .transfer(let target): return .transfer(change { $0.elect(target) })
         case .drain:
             return .drain(
@@ -297,10 +295,20 @@ extension FakePeers.State {
     }
 
     private mutating func change(_ body: (inout Self) -> Void) -> ControlReply {
-        let before = (leader: leader.map { NodeID($0) }, term: Term(term))
+        let reply = controlReply(refusal: refusal)
         if refusal == nil { body(&self) }
+        return reply
+    }
+
+    /// Returns a reply with the code that a real peer sends beside the same refusal.
+    private func controlReply(refusal: String?) -> ControlReply {
+        let codes: [String?: ControlReply.RefusalCode] = [
+            "peer 2 does not want to lead": .unwilling,
+            "peer 2 has not answered recently": .noLiveFollower,
+        ]
         return ControlReply(
-            isAccepted: refusal == nil, leader: before.leader, term: before.term, reason: refusal)
+            isAccepted: refusal == nil, leader: leader.map { NodeID($0) }, term: Term(term),
+            reason: refusal, code: codes[refusal])
     }
 }
 

@@ -8,6 +8,13 @@ import Testing
 @testable import RaftVerdict
 @testable import RaftWire
 
+private let gettingTheLog = ChangeBlocker(
+    "peer 2 is getting the log", code: .catchingUp, peer: NodeID(2))
+
+private func silent(_ id: UInt64) -> ChangeBlocker {
+    ChangeBlocker("peer \(id) does not answer", code: .silent, peer: NodeID(id))
+}
+
 @Suite("What raftctl join and members say about the other machines")
 struct JoinProgressTests {
     private let invitation = "Still to invite: db3. Next: raftctl invite web | ssh db3 raftctl join"
@@ -16,7 +23,8 @@ struct JoinProgressTests {
     ///
     /// The cluster file lists three machines, db1 leads, and only the peers in `answering` reply.
     private func progress(
-        members: [UInt64], answering: [UInt64], outdated: UInt64? = nil, leaderSays: String? = nil
+        members: [UInt64], answering: [UInt64], outdated: UInt64? = nil,
+        leaderSays: ChangeBlocker? = nil
     ) throws -> JoinProgress {
         var file = try cluster(of: 3) { "db\($0)" }
         file.fileName = "/etc/raft/web.json"
@@ -31,7 +39,7 @@ struct JoinProgressTests {
                 disk: id, clusterID: 7, version: record.version)
             return MembersReport(
                 id: NodeID(id), digest: digest,
-                waitingFor: id == 1 ? leaderSays.map(OlderPeers.changeBlocker) : nil,
+                waitingFor: id == 1 ? leaderSays : nil,
                 record: members.contains(id) ? record : nil, foreignPeer: nil)
         }
         let status = MembersStatus(file, reports)
@@ -40,8 +48,8 @@ struct JoinProgressTests {
 
     @Test(
         "raftctl join suggests inviting a machine that has not joined yet, instead of reporting a problem",
-        arguments: ["peer 3 does not answer", "peer 2 is getting the log"])
-    func newMachine(leaderSays: String) throws {
+        arguments: [silent(3), gettingTheLog])
+    func newMachine(leaderSays: ChangeBlocker) throws {
         let progress = try progress(members: [1], answering: [1, 2], leaderSays: leaderSays)
         #expect(progress.linesAboutMembers == [invitation])
     }
@@ -59,7 +67,7 @@ struct JoinProgressTests {
     )
     func stuck() throws {
         let unheard = try progress(
-            members: [1], answering: [1, 2], leaderSays: "peer 2 does not answer")
+            members: [1], answering: [1, 2], leaderSays: silent(2))
         #expect(
             unheard.linesAboutMembers == ["The cluster waits: db2 does not answer.", invitation])
         let alone = try progress(members: [1], answering: [2])
@@ -82,7 +90,7 @@ struct JoinProgressTests {
     )
     func catchingUp() throws {
         let slow = try progress(
-            members: [1], answering: [1, 2, 3], leaderSays: "peer 2 is getting the log")
+            members: [1], answering: [1, 2, 3], leaderSays: gettingTheLog)
         #expect(slow.linesAboutMembers == ["The cluster is getting ready: db2 is getting the log."])
     }
 

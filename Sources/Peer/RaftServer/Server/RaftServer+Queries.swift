@@ -200,11 +200,9 @@ extension RaftServer {
         var changed = self
         var changedStep = step
         let refusal = isAllowed ? change(&changed, &changedStep) : .notLocal
-        var controlReply = ControlReply(
+        let controlReply = ControlReply(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal?.reason, code: refusal?.code)
-        // An older client may have padded its query for a reply without the code.
-        if encode(reply(controlReply), for: client) == nil { controlReply.code = nil }
         guard let bytes = encode(reply(controlReply), for: client) else { return nil }
         self = changed
         step = changedStep

@@ -72,11 +72,8 @@ extension MembersPage: ReplyBody {
 extension FieldReader {
     fileprivate func changeBlocker() throws(WireError) -> ChangeBlocker? {
         guard let sentence = try textIfPresent("waitingFor") else { return nil }
-        guard let name = try textIfPresent("waitingCode") else {
-            return OlderPeers.changeBlocker(from: sentence)
-        }
-        return ChangeBlocker(
-            sentence, code: .init(rawValue: name), peer: try numberIfPresent("waitingPeer"))
+        let code = try textIfPresent("waitingCode").flatMap(ChangeBlocker.Code.init)
+        return ChangeBlocker(sentence, code: code, peer: try numberIfPresent("waitingPeer"))
     }
 }
 

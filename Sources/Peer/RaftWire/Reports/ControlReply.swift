@@ -71,11 +71,7 @@ extension ControlReply: ReplyBody {
             isAccepted: try fields.flag("accepted"),
             leader: try fields.numberOrNull("leader"), term: try fields.number("term"),
             reason: try fields.textIfPresent("reason"))
-        if let name = try fields.textIfPresent("code") {
-            code = RefusalCode(rawValue: name)
-        } else {
-            code = reason.flatMap(OlderPeers.refusalCode)
-        }
+        code = try fields.textIfPresent("code").flatMap(RefusalCode.init)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

@@ -17,9 +17,7 @@ package struct UnitFailure: Hashable, Sendable {
 
 extension FieldReader {
     func unitFailure() throws(WireError) -> UnitFailure? {
-        guard let unit = try textIfPresent("failedUnit") else {
-            return try textIfPresent("reason").flatMap(OlderPeers.unitFailure)
-        }
+        guard let unit = try textIfPresent("failedUnit") else { return nil }
         return UnitFailure(unit: unit, event: try textIfPresent("unitEvent"))
     }
 }
