@@ -29,13 +29,8 @@ extension DatagramCodec {
         // Ages are comparable only within one page. So a change that records the loss of a leader
         // goes on the same page as the next leader.
         if count > 1, count < changes.count, changes[count - 1].leader == nil { count -= 1 }
-        var included = Array(changes.prefix(count))
-        var page: LeaderChangePage { .init(changes: included, hasMore: count < changes.count) }
-        while count == 1, !included[0].downtimes.isEmpty,
-            try bytes(of: makeReply(page)).count > maximumBytes
-        {
-            included[0].downtimes.removeFirst()
-        }
+        let page = LeaderChangePage(
+            changes: Array(changes.prefix(count)), hasMore: count < changes.count)
         return try encode(makeReply(page), maximumBytes: maximumBytes)
     }
 

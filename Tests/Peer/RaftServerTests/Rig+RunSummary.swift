@@ -12,7 +12,7 @@ extension Rig {
         return [
             "report: \(Self.describe(report))",
             "health: \(Self.describe(report.health))",
-            "history: \(describeDowntimes())",
+            "history: \(describeOutageStarts())",
         ]
     }
 
@@ -47,11 +47,29 @@ extension Rig {
         ])
     }
 
-    private mutating func describeDowntimes() -> String {
-        guard case .leaderChanges(let page)? = ask(.leaderChanges(after: 0)) else {
-            return "no reply"
+    private mutating func describeOutageStarts() -> String {
+        Self.list(askForOutages().map { "\($0.cause) at \($0.from.milliseconds) ms" })
+    }
+
+    /// Returns the peer's outages, oldest first, with their times counted from its election.
+    ///
+    /// `until` is `nil` while an outage lasts.
+    mutating func askForOutages() -> [(cause: Outage.Cause, from: Duration, until: Duration?)] {
+        guard case .leaderChanges(let history)? = ask(.leaderChanges(after: 0)),
+            let election = history.changes.last(where: { $0.leader == NodeID(1) })
+        else { return [] }
+        var outages: [(cause: Outage.Cause, from: Duration, until: Duration?)] = []
+        var next: UInt64? = 0
+        while let after = next, case .outages(let page)? = ask(.outages(after: after)) {
+            let start = page.date - election.age
+            if let current = page.current {
+                outages.append((current.outage.reason.cause, current.startDate - start, nil))
+            }
+            outages += page.records.map {
+                ($0.outage.reason.cause, $0.startDate - start, $0.endDate - start)
+            }
+            next = page.next
         }
-        return Self.list(
-            page.changes.flatMap(\.downtimes).map { "\($0.cause) at \($0.from.milliseconds) ms" })
+        return outages.reversed()
     }
 }

@@ -105,7 +105,7 @@ extension WorkEnd {
             """
             report: running for 755 ms, exits 2, streak 2
             health: failed runs 2, failed on [1, 1], ranks as a failed run
-            history: failed at 1303 ms
+            history: failed at 1303 ms, failed at 2303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 200 ms
             reaction: no failback
@@ -116,7 +116,7 @@ extension WorkEnd {
             """
             report: running for 5755 ms, exits 2
             health: failed runs 2, failed on [], proven
-            history: failed at 1303 ms
+            history: failed at 1303 ms, failed at 2303 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 100 ms
             error: the work has failed in term 5: broken; hands over, or tries again in 200 ms
             reaction: no failback
@@ -138,7 +138,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: stopped at 6303 ms
+            history: requested at 6303 ms
             reaction: hands over
             """),
         WorkEnd(
@@ -166,7 +166,7 @@ extension WorkEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 0, failed on []
-            history: stopped at 1303 ms
+            history: requested at 1303 ms
             reaction: hands over
             """),
         WorkEnd(
@@ -175,7 +175,7 @@ extension WorkEnd {
             """
             report: stopping for 10000 ms, exits 0
             health: failed runs 0, failed on [], blocker stuck
-            history: stopped at 1303 ms
+            history: requested at 1303 ms
             error: the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as if this peer had crashed
             reaction: hands over
             """),

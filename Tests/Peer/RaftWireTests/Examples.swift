@@ -262,7 +262,7 @@ extension Example {
         query("History", #"{"after":7}"#, .leaderChanges(after: 7)),
         clientReply(
             "History",
-            #"{"changes":[{"number":1,"term":4,"leader":2,"cause":"refused","text":"peer 2 leads","agoMilliseconds":1234},{"number":2,"term":4,"leader":null,"text":"nobody leads","agoMilliseconds":0},{"number":3,"term":5,"leader":1,"text":"leads term 5","agoMilliseconds":60,"commandAgoMilliseconds":9}],"more":false}"#,
+            #"{"changes":[{"number":1,"term":4,"leader":2,"cause":"refused","text":"peer 2 leads","agoMilliseconds":1234},{"number":2,"term":4,"leader":null,"text":"nobody leads","agoMilliseconds":0},{"number":3,"term":5,"leader":1,"text":"leads term 5","agoMilliseconds":60}],"more":false}"#,
             .leaderChanges(
                 .init(
                     changes: [
@@ -274,7 +274,7 @@ extension Example {
                             age: .zero),
                         LeaderChange(
                             number: 3, term: Term(5), leader: NodeID(1), text: "leads term 5",
-                            age: .milliseconds(60), commandAge: .milliseconds(9)),
+                            age: .milliseconds(60)),
                     ], hasMore: false))),
         query("Metrics", #"{"after":0}"#, .metrics(after: 0)),
         clientReply(

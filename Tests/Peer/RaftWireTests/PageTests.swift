@@ -66,39 +66,6 @@ struct PageTests {
         }
     }
 
-    @Test(
-        "if a leader's history record is too long for a page, its oldest service outages are dropped"
-    )
-    func longChange() throws {
-        var change = changes[0]
-        change.downtimes = (1...8).map { ServiceDowntime(.failed, from: .seconds($0 * 10_000_000)) }
-        let bytes = try codec.encodeLeaderChangePage(
-            [change], from: NodeID(1), sequence: 2, maximumBytes: 400)
-        guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
-            Issue.record("no history")
-            return
-        }
-        #expect(page.changes[0].downtimes.count < 8)
-        #expect(page.changes[0].downtimes.last == change.downtimes.last)
-    }
-
-    @Test(
-        "a lost guard or a silent systemd is sent so that an earlier release reads a failure",
-        arguments: [ServiceDowntime.Cause.lostGuard, .systemdSilent])
-    func flaggedCause(_ cause: ServiceDowntime.Cause) throws {
-        var change = changes[0]
-        change.downtimes = [ServiceDowntime(cause, from: .seconds(1))]
-        let bytes = try codec.encodeLeaderChangePage(
-            [change], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
-        let text = String(decoding: bytes, as: UTF8.self)
-        #expect(text.contains(#"{"cause":"failed","\#(cause.rawValue)":true,"from":1000}"#))
-        guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
-            Issue.record("no history")
-            return
-        }
-        #expect(page.changes[0].downtimes == change.downtimes)
-    }
-
     @Test("an empty history gives an empty page")
     func noHistory() throws {
         let bytes = try codec.encodeLeaderChangePage(

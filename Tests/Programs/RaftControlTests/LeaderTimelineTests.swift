@@ -173,12 +173,13 @@ struct LeaderTimelineTests {
     )
     func ages() {
         let change = LeaderChange(
-            number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900),
-            commandAge: .milliseconds(300))
-        let page = Reply.leaderChanges(LeaderChangePage(changes: [change], hasMore: false))
+            number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900))
+        var page = LeaderChangePage(changes: [change], hasMore: false)
+        page.offersOutages = true
+        let reply = Reply.leaderChanges(page)
         let history = ReportedLeaderChanges(
             of: NodeID(1),
-            [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
+            [.init(reply: reply, arrivalTime: instant(1_000), requestTime: instant(999))])
         #expect(history.changes.map(\.at) == [eventTime(100)])
         #expect(history.hasService)
     }

@@ -226,15 +226,15 @@ struct OutageTests {
         #expect(timeline(page(record)).outages.map(\.why) == ["old stopped answering"])
     }
 
-    @Test("a gap under a leader of an earlier release is a lower bound")
-    func earlierRelease() {
-        let change = ReportedLeaderChanges.Change(
-            term: Term(1), leader: NodeID(1), cause: nil, at: eventTime(0),
-            gaps: [.init(.lostGuard, from: .seconds(2), until: .seconds(3))])
-        var timeline = LeaderTimeline([.init(peer: NodeID(1), changes: [change], hasService: true)])
-        timeline.add(MergedOutages([], clock), MachineNames(configuration), clock)
+    @Test(
+        "the JSON of an outage has the group of its reason as its cause",
+        arguments: [
+            (Outage.Cause.checkTimeout, "failed"), (.silent, "lease"), (.drained, "stopped"),
+            (.lostGuard, "lostGuard"), (.systemdSilent, "systemdSilent"),
+        ])
+    func causes(reason: Outage.Cause, cause: String) {
+        let timeline = timeline(page(record(reason, on: 3, endedBy: 3, hoursAgo: 1)))
         let json = timeline.outagesJSON(at: clock.now, clock: clock.timestamp)
-        #expect(
-            json.contains(#""milliseconds":1000,"is":"atLeast","isOver":true,"cause":"lostGuard""#))
+        #expect(json.contains(#""isOver":true,"cause":"\#(cause)""#))
     }
 }

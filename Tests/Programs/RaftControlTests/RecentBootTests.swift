@@ -56,7 +56,7 @@ struct RecentBootTests {
     @Test("the largest durations that a peer can report do not overflow")
     func absurdAge() {
         let largest = Duration.milliseconds(1 << 53)
-        #expect((EventTime(now) + largest - EventTime(largest, before: now)).milliseconds > 0)
+        #expect((EventTime(now) - EventTime(largest, before: now)).milliseconds > 0)
     }
 
     @Test("a timestamp stays valid if the wall clock is not set yet, and the event precedes 1970")

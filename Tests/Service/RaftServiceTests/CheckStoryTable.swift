@@ -31,10 +31,11 @@ extension CheckStory {
               report: stopping since 5 s, failing, timed out, took too long
               health: unproven, failed runs 1, blocker check
               metrics: stopping, passing 0
-              history: failed from 3 s
+              history: checkTimeout from 3 s
             peer 2 leads
               report: idle since 6 s, failing, timed out, took too long
               metrics: idle, passing 0
+              history: nothing
             pass
               fitness: ready
               report: idle since 6 s, passing
@@ -59,7 +60,7 @@ extension CheckStory {
               metrics: running, passing 0
             failure that does not count
             failure that does not count
-              history: failed from 4 s
+              history: paused from 4 s
             resume
               fitness: warming
               metrics: failing-check, passing 0
@@ -67,7 +68,7 @@ extension CheckStory {
               fitness: ready
               report: running since 8 s, passing
               metrics: running, passing 1
-              history: failed from 4 s to 8 s
+              history: paused from 4 s to 8 s
             """),
         CheckStory(
             .address, "a migration that fails halfway",
@@ -88,7 +89,7 @@ extension CheckStory {
               metrics: failing-check, passing 0
             failure that does not count
             failure 1
-              history: failed from 2 s
+              history: check from 2 s
             failure 2
             failure 3, a timeout
               fitness: warming, check failed in term 5
@@ -113,12 +114,13 @@ extension CheckStory {
             transfer
               report: stopping since 3 s, failing
               metrics: stopping, passing 0
-              history: stopped from 2 s
+              history: requested from 2 s
             peer 2 leads
               fitness: warming, check failed in term 5
               report: idle since 4 s, failing, exited with status 7
               health: unproven, blocker check
               metrics: idle, passing 0
+              history: nothing
             failure that does not count
             pass
               fitness: ready
@@ -271,7 +273,7 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 6 s, failing, timed out, took too long
-              history: failed from 6 s
+              history: checkTimeout from 6 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 9 s, pending, unchecked, failed check, timed out
@@ -284,7 +286,7 @@ extension CheckStory {
               fitness: cold
               report: running since 10 s, passing, failed check, timed out
               health: proven, failed runs 1
-              history: failed from 6 s to 10 s
+              history: checkTimeout from 6 s to 10 s
             """),
         CheckStory(
             .unit, "a migration",
@@ -305,11 +307,11 @@ extension CheckStory {
               report: idle since 4 s, unchecked
               health: unproven
               metrics: idle
-              history: stopped from 4 s
+              history: paused from 4 s
             start
               report: running since 5 s, unchecked
               metrics: running
-              history: stopped from 4 s to 5 s
+              history: paused from 4 s to 5 s
             resume
             pass
               report: running since 5 s
@@ -334,6 +336,7 @@ extension CheckStory {
               report: starting since 3 s, unchecked
               health: unproven
               metrics: starting
+              history: ended from 2 s
             start
               report: running since 4 s, unchecked
               metrics: running
@@ -343,7 +346,7 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 5 s, unchecked, timed out, took too long
-              history: failed from 5 s
+              history: checkTimeout from 2 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 8 s, unchecked, failed check, timed out
@@ -356,7 +359,7 @@ extension CheckStory {
               fitness: cold
               report: running since 9 s, failed check, timed out
               health: proven, failed runs 1
-              history: failed from 5 s to 9 s
+              history: checkTimeout from 2 s to 9 s
             """),
         CheckStory(
             .command, "a pause, and then an outage",
@@ -386,7 +389,7 @@ extension CheckStory {
             failure 2
             failure 3, a timeout
               report: failing-check since 7 s, timed out, took too long
-              history: failed from 7 s
+              history: checkTimeout from 7 s
             stopped by the check
               fitness: cold, run failed in term 5
               report: starting since 10 s, unchecked, failed check, timed out
@@ -399,7 +402,7 @@ extension CheckStory {
               fitness: cold
               report: running since 11 s, failed check, timed out
               health: proven, failed runs 1
-              history: failed from 7 s to 11 s
+              history: checkTimeout from 7 s to 11 s
             """),
         CheckStory(
             .command, "the guard is lost",

@@ -162,11 +162,8 @@ extension Rig {
     }
 
     private mutating func describeOutages() -> String {
-        guard case .leaderChanges(let page)? = ask(.leaderChanges(after: 0)) else {
-            return "no reply"
-        }
-        return Self.list(
-            page.changes.flatMap(\.downtimes).map { outage in
+        Self.list(
+            askForOutages().map { outage in
                 let end = outage.until.map { " to \($0.components.seconds) s" } ?? ""
                 return "\(outage.cause) from \(outage.from.components.seconds) s\(end)"
             })

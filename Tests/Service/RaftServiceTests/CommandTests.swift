@@ -161,29 +161,6 @@ struct CommandTests {
     }
 
     @Test(
-        "a leader's history records when its service first started in the term"
-    )
-    func firstStart() {
-        var rig = Rig.withService()
-        rig.lead()
-        rig.leadOn(for: .milliseconds(20))
-        rig.take(.guardReport(.started(Term(5), process: 812)))
-        rig.leadOn(for: .milliseconds(30))
-        rig.take(.commandEnded(3, .itself))
-        rig.leadOn(for: .milliseconds(200))
-        rig.take(.guardReport(.started(Term(5), process: 813)))
-        rig.heartbeat(from: 2, term: 6)
-        rig.take(.guardReport(.started(Term(6), process: 814)))
-        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
-            Issue.record("no answer")
-            return
-        }
-        let own = page.changes.filter { $0.leader == NodeID(1) }
-        #expect(own.map(\.commandAge) == [.milliseconds(230)])
-        #expect(page.changes.filter { $0.leader != NodeID(1) }.allSatisfy { $0.commandAge == nil })
-    }
-
-    @Test(
         "a follower reports at startup, in its log and its state, that the service's program is missing"
     )
     func missing() {

@@ -122,6 +122,42 @@ struct OutageRecordTests {
         #expect(rig.outages == ["\(length): the service failed on 10.0.0.1"])
     }
 
+    @Test("a leader that was frozen counts its outage from before the end of its lease")
+    func frozen() {
+        var rig = serving()
+        rig.now = rig.now + .seconds(5)
+        rig.take(.commandEnded(1, .lease))
+        let outages = rig.askForOutages()
+        #expect(outages.map { $0.from < .seconds(7) && $0.until == nil } == [true])
+    }
+
+    @Test("a new leader that has no guard to start the service is down")
+    func noGuard() {
+        var rig = Rig.withService()
+        rig.take([.guardGone, .guardFailed("no memory")])
+        // Unlike `lead()`, this wins the election without making a guard ready.
+        rig.leadOn(for: .seconds(3))
+        let outages = rig.askForOutages()
+        #expect(outages.map { $0.cause == .lostGuard && $0.until == nil } == [true])
+    }
+
+    @Test(
+        "an outage counts from the first of the failed checks that ended the run, and not from an earlier hiccup"
+    )
+    func failedChecks() {
+        var rig = serving(GuardPlan(check: HealthCheckPlan()))
+        rig.report(failure, for: 0)
+        rig.report(.checked(.passing), for: 5)
+        for count: UInt32 in 1...3 {
+            rig.report(.checked(.failing(inARow: count, .ended(.status(7)))), for: 2)
+        }
+        rig.take(.commandEnded(1, .check))
+        rig.leadOn(for: .milliseconds(500))
+        rig.report(started, for: 0)
+        rig.report(.checked(.passing), for: 0)
+        #expect(rig.outages == ["6.5 s: the health check failed on 10.0.0.1"])
+    }
+
     @Test("a new record is not flushed at once, when the next vote might have to wait for it")
     func delayedSave() {
         var rig = serving()

@@ -89,7 +89,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 0, failed check, timed out, took too long
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: checkTimeout at 1603 ms
             metrics: exits 1, interruptions 0, status 0
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -102,7 +102,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 2, status 0, failed check
             health: failed runs 2, failed on [1, 1], ranks as a failed run
-            history: failed at 1603 ms
+            history: check at 1603 ms
             metrics: exits 2, interruptions 0, status 0
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 100 ms
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 200 ms
@@ -116,7 +116,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 0, failed check
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms
+            history: check at 1603 ms
             metrics: exits 1, interruptions 0, status 0
             warning: app exited with status 0 (SIGTERM sent: its check failed); restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -142,7 +142,7 @@ extension RunEnd {
             """
             report: cannotStart for 0 ms, exits 0, no such file
             health: failed runs 1, failed on [1], ranks as a failed start, blocker start
-            history: failed at 303 ms
+            history: start at 303 ms
             metrics: exits 0, interruptions 0, status -1
             error: cannot start app: no such file; retrying, at most every 10 s
             --on-exit restart: backoff 100 ms, hands over, no failback for 10000 ms
@@ -155,7 +155,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 0, it has no address
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 303 ms
+            history: address at 303 ms
             metrics: exits 0, interruptions 0, status -1
             warning: app has no address; hands over the leadership
             --on-exit restart: backoff 100 ms, hands over, no failback for 10000 ms
@@ -168,7 +168,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 0, status 0
             health: failed runs 0, failed on [], ranks as a failed run
-            history: stopped at 1603 ms
+            history: shutdown at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app was stopped; hands over the leadership
             --on-exit restart: backoff 100 ms, hands over, no failback for 10000 ms
@@ -227,7 +227,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0
             health: failed runs 0, failed on []
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent)
             --on-exit restart: hands over
@@ -240,7 +240,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0
             health: failed runs 0, failed on []
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             --on-exit restart: hands over
             --on-exit resign: hands over
@@ -255,7 +255,7 @@ extension RunEnd {
             """
             report: backingOff for 1300 ms, exits 1, status 3
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: failed at 1603 ms, stopped at 2903 ms
+            history: failed at 1603 ms, requested at 2903 ms
             metrics: exits 1, interruptions 0, status 3
             warning: app exited with status 3; restarting in 100 ms
             info: app exited with status 0 (SIGTERM sent)
@@ -273,7 +273,7 @@ extension RunEnd {
             """
             report: backingOff for 1300 ms, exits 2, status 3, unit app.service, it failed (exit-code)
             health: failed runs 2, failed on [1, 1], ranks as a failed run
-            history: lostGuard at 1603 ms, stopped at 2903 ms
+            history: lostGuard at 1603 ms, requested at 2903 ms
             metrics: exits 2, interruptions 0, status 3
             warning: app ended because raftd's guard process was killed; restarting in 100 ms
             info: app failed (exit-code)
@@ -291,7 +291,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 1, status 0
             health: failed runs 1, failed on []
-            history: failed at 1603 ms, stopped at 7903 ms
+            history: failed at 1603 ms, requested at 7903 ms
             metrics: exits 1, interruptions 0, status 0
             warning: app exited with status 3; restarting in 100 ms
             info: app exited with status 0 (SIGTERM sent)
@@ -305,7 +305,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 3
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 3
             info: app exited with status 3
             --on-exit restart: hands over
@@ -318,7 +318,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137
             health: failed runs 0, failed on []
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 137
             info: app was ended by signal 9
             --on-exit restart: hands over
@@ -331,7 +331,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0, failed check
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: stopped at 1603 ms
+            history: failed at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent: its check failed)
             --on-exit restart: hands over
@@ -344,7 +344,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status -1
             info: app has no address
             --on-exit restart: hands over
@@ -357,7 +357,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0
             health: failed runs 0, failed on [], ranks as a failed run
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app was stopped
             --on-exit restart: hands over
@@ -370,7 +370,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0
             health: failed runs 1, failed on [1], ranks as a failed start
-            history: stopped at 303 ms
+            history: start at 303 ms
             metrics: exits 0, interruptions 0, status -1
             error: cannot start app: no such file; retrying, at most every 10 s
             --on-exit restart: hands over, no failback for 10000 ms
@@ -383,7 +383,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0
             health: failed runs 0, failed on []
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent)
             --on-exit restart: hands over
@@ -429,7 +429,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 143, interruptions 2
             health: failed runs 0, failed on []
-            history: lease at 1603 ms, stopped at 2903 ms
+            history: lease at 1603 ms, requested at 2903 ms
             metrics: exits 0, interruptions 2, status 143
             info: app was ended by signal 15 (SIGTERM sent: lease not renewed)
             info: app was ended by signal 15 (SIGTERM sent: lease not renewed)
@@ -457,7 +457,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 3
             health: failed runs 1, failed on [1], ranks as a failed run
-            history: lease at 1818 ms
+            history: silent at 1877 ms
             metrics: exits 1, interruptions 0, status 3
             warning: app exited with status 3; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -470,7 +470,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1818 ms
+            history: silent at 1603 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app was ended by signal 9; restarting in 100 ms
             --on-exit restart: backoff 100 ms
@@ -483,7 +483,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 0, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1818 ms
+            history: silent at 1603 ms
             metrics: exits 0, interruptions 1, status 0
             info: app exited with status 0 (SIGTERM sent)
             --on-exit restart: hands over
@@ -496,7 +496,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137, interruptions 1
             health: failed runs 0, failed on []
-            history: lease at 1818 ms
+            history: silent at 1603 ms
             metrics: exits 0, interruptions 1, status 137
             info: app was ended by signal 9
             --on-exit restart: hands over
@@ -542,7 +542,7 @@ extension RunEnd {
             """
             report: idle for 0 ms, exits 0, status 137, lost guard
             health: failed runs 0, failed on []
-            history: stopped at 1603 ms
+            history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 137
             info: app ended because raftd's guard process was killed
             --on-exit restart: hands over
@@ -555,7 +555,7 @@ extension RunEnd {
             """
             report: backingOff for 0 ms, exits 1, status 137, interruptions 1, lost guard, it ended because raftd's guard process was killed
             health: failed runs 0, failed on []
-            history: lease at 1818 ms
+            history: silent at 1603 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app ended because raftd's guard process was killed; restarting in 100 ms
             --on-exit restart: backoff 100 ms

@@ -203,7 +203,7 @@ private let pinnedStrings: [Strings] = [
         ["idle", "starting", "running", "stopping", "backing-off", "cannot-start", "failing-check"]),
     Strings(DiskFault.self, ["readOnly", "unwritable", "rewritten", "damaged"]),
     Strings(
-        ServiceDowntime.Cause.self, ["failed", "lease", "stopped", "lostGuard", "systemdSilent"]),
+        ListedOutage.Cause.self, ["failed", "lease", "stopped", "lostGuard", "systemdSilent"]),
     Strings(Outage.Bound.self, ["atMost", "atLeast", "unknown"]),
     Strings(
         Outage.Cause.self,

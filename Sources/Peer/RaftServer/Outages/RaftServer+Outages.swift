@@ -38,7 +38,6 @@ extension RaftServer {
     }
 
     mutating func recordRun(_ availability: RunAvailability, in term: Term, at now: Instant) {
-        leaderHistory.recordRun(availability, of: node.id, in: term)
         if !outages.isTracking(term) { advanceOutageAsLeader(at: now) }
         guard let record = outages.recordRun(availability, in: term, on: node, wallClock, at: now)
         else { return }

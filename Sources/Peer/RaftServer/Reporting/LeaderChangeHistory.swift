@@ -8,11 +8,6 @@ struct LeaderChangeHistory: Hashable, Sendable {
     /// The maximum number of leader changes that are kept.
     static let capacity = 256
 
-    /// The maximum number of service outages that are kept for one leader change.
-    ///
-    /// A leader change and its outages must fit into a single datagram.
-    static let downtimeCapacity = 8
-
     private var changes: [TimestampedChange] = []
     private var totalCount: UInt64 = 0
 
@@ -27,7 +22,6 @@ struct LeaderChangeHistory: Hashable, Sendable {
     private struct TimestampedChange: Hashable, Sendable {
         var change: LeaderChange
         let time: Instant
-        var workStartTime: Instant?
     }
 
     /// Why the cluster currently has no leader.
@@ -176,58 +170,6 @@ struct LeaderChangeHistory: Hashable, Sendable {
         changes[last].change.handOverReason = reason
     }
 
-    /// Records the periods from which `raftctl` up to 0.9.0 computes the outages.
-    mutating func recordRun(_ availability: RunAvailability, of id: NodeID, in term: Term) {
-        switch availability {
-        case .up(let start, _): recordWorkStart(of: id, in: term, at: start)
-        case .down(let cause, let start, let isFromFailedCheck, _) where cause != .ended:
-            recordServiceDowntime(
-                .init(cause, isFromFailedCheck: isFromFailedCheck), of: id, in: term, at: start,
-                isFromFailedCheck: isFromFailedCheck)
-        case .down, .unchecked, .doubtful, .resting: break
-        }
-    }
-
-    /// Records that the leader's work has started in the given term, which also ends any current
-    /// outage.
-    private mutating func recordWorkStart(of id: NodeID, in term: Term, at now: Instant) {
-        let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
-        guard let index else { return }
-        let entry = changes[index]
-        changes[index].workStartTime = entry.workStartTime ?? now
-        if let last = entry.change.downtimes.indices.last, entry.change.downtimes[last].until == nil
-        {
-            changes[index].change.downtimes[last].until = now - entry.time
-        }
-    }
-
-    /// Records the start of a service outage in the given term.
-    private mutating func recordServiceDowntime(
-        _ cause: ServiceDowntime.Cause, of id: NodeID, in term: Term, at start: Instant,
-        isFromFailedCheck: Bool
-    ) {
-        let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
-        guard let index else { return }
-        var downtimes = changes[index].change.downtimes
-        var from = max(.zero, start - changes[index].time)
-        var isFromFailedCheck = isFromFailedCheck
-        // The time before this run started belongs to the previous outage.
-        let firstStart = changes[index].workStartTime.map { $0 - changes[index].time }
-        if isFromFailedCheck { from = max(from, downtimes.last?.until ?? firstStart ?? .zero) }
-        if let last = downtimes.last {
-            guard let start = last.until else { return }
-            if cause == last.cause, from - start < ServiceDowntime.minimumUptime {
-                downtimes.removeLast()
-                from = last.from
-                isFromFailedCheck = last.isFromFailedCheck
-            }
-        }
-        changes[index].change.downtimes =
-            downtimes.suffix(Self.downtimeCapacity - 1) + [
-                .init(cause, from: from, isFromFailedCheck: isFromFailedCheck)
-            ]
-    }
-
     /// Returns the leader changes that follow the change with the given number, each with its
     /// current age.
     ///
@@ -240,7 +182,6 @@ struct LeaderChangeHistory: Hashable, Sendable {
         return changes.filter { $0.change.number > number }.map { entry in
             var change = entry.change
             change.age = age(of: entry.time)
-            change.commandAge = entry.workStartTime.map(age)
             return change
         }
     }

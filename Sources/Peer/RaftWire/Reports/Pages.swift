@@ -34,16 +34,6 @@ package struct LeaderChange: Hashable, Sendable {
     /// This is a duration rather than a timestamp, because the clocks of two hosts may disagree.
     package var age: Duration
 
-    /// How long ago the new leader first started the service after this change.
-    ///
-    /// Only that leader knows the time, so other peers report `nil`.
-    package var commandAge: Duration?
-
-    /// The most recent periods in which the service did not run under this leader, oldest first.
-    ///
-    /// Only that leader knows them, so other peers report none.
-    package var downtimes: [ServiceDowntime] = []
-
     /// Why the new leader later handed over, which only that leader knows.
     package var handOverReason: HandOverReason?
 
@@ -57,7 +47,7 @@ package struct LeaderChange: Hashable, Sendable {
 
     package init(
         number: UInt64, term: Term, leader: NodeID?, cause: String? = nil, text: String,
-        age: Duration, commandAge: Duration? = nil, beganEarlier: Bool = false
+        age: Duration, beganEarlier: Bool = false
     ) {
         self.number = number
         self.term = term
@@ -65,7 +55,6 @@ package struct LeaderChange: Hashable, Sendable {
         self.cause = cause
         self.text = text
         self.age = age
-        self.commandAge = commandAge
         self.beganEarlier = beganEarlier
     }
 }
@@ -97,12 +86,10 @@ extension LeaderChange: WireObject {
             cause: try fields.textIfPresent("cause"),
             text: try fields.text("text"),
             age: try fields.milliseconds("agoMilliseconds"),
-            commandAge: try fields.millisecondsIfPresent("commandAgoMilliseconds"),
             beganEarlier: try fields.flagIfPresent("beganEarlier"))
         hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
         handOverReason = try fields.textIfPresent("handOver").flatMap(HandOverReason.init)
         isAddressOnly = try fields.flagIfPresent("onlyIPs")
-        if fields.contains("gaps") { downtimes = try fields.list("gaps") }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -113,11 +100,9 @@ extension LeaderChange: WireObject {
         fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
         fields.write(text, "text")
         try fields.write(age, "agoMilliseconds")
-        try fields.writeIfPresent(commandAge, "commandAgoMilliseconds")
         fields.writeIfSet(beganEarlier, "beganEarlier")
         fields.writeIfPresent(handOverReason?.rawValue, "handOver")
         fields.writeIfSet(isAddressOnly, "onlyIPs")
-        if !downtimes.isEmpty { try fields.write(downtimes, "gaps") }
     }
 }
 

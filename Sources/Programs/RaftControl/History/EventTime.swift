@@ -27,10 +27,6 @@ struct EventTime: Comparable {
 
     static func < (one: Self, other: Self) -> Bool { one.sinceBoot < other.sinceBoot }
 
-    static func + (time: Self, duration: Duration) -> Self {
-        Self(sinceBoot: time.sinceBoot + duration)
-    }
-
     static func - (time: Self, duration: Duration) -> Self {
         Self(sinceBoot: time.sinceBoot - duration)
     }

@@ -13,12 +13,6 @@ extension LeaderTimeline {
     }
 
     mutating func add(_ reported: MergedOutages, _ machines: MachineNames, _ clock: HistoryClock) {
-        for index in tenures.indices {
-            let tenure = tenures[index]
-            tenures[index].outages = tenure.gapsOfEarlierRelease
-                .filter { $0.until != nil || tenure.until == nil }
-                .map { ListedOutage($0, in: tenure, machines, at: clock.now) }
-        }
         for entry in reported.entries {
             let index = restoreTenure(of: entry, clock)
             let outage = ListedOutage(
@@ -30,7 +24,8 @@ extension LeaderTimeline {
                 record, reported.awaitsFirstCheck ? .unchecked : .down,
                 isLibrary: reported.isLibrary, machines, clock)
             if let last = tenures.last, last.until == nil, !last.isOnlyRecorded {
-                // Under a leader of an earlier release, only a peer that is cut off reports one.
+                // A library's leader without work keeps no records. Under such a leader, only a
+                // peer that is cut off reports an outage.
                 if !reported.peersWithoutRecords.contains(last.leadership.leader) {
                     add(outage, toTenureAt: tenures.count - 1)
                 }

@@ -75,7 +75,6 @@ struct LeaderTimeline: Equatable {
         var reportingPeers: [NodeID]
         /// Whether the previous leader gave way, because it could not reach a majority in time.
         var hasLeaderGivenWay = false
-        var gapsOfEarlierRelease: [ServiceDowntime] = []
 
         /// The outage that began under an earlier leader, and that this one has ended or still has.
         var outageBefore: ListedOutage?
@@ -120,7 +119,7 @@ struct LeaderTimeline: Equatable {
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
                     cause: change.cause, reportingPeers: [history.peer],
-                    hasLeaderGivenWay: change.hasLeaderGivenWay, gapsOfEarlierRelease: change.gaps))
+                    hasLeaderGivenWay: change.hasLeaderGivenWay))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow
@@ -131,7 +130,6 @@ struct LeaderTimeline: Equatable {
         }
         tenures[index].cause = tenures[index].cause ?? change.cause
         if change.hasLeaderGivenWay { tenures[index].hasLeaderGivenWay = true }
-        tenures[index].gapsOfEarlierRelease += change.gaps
         guard !tenures[index].reportingPeers.contains(history.peer) else { return }
         tenures[index].reportingPeers.append(history.peer)
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier

@@ -9,6 +9,9 @@ internal import RaftWire
 struct ListedOutage: Equatable {
     enum State { case over, unchecked, down }
 
+    /// The groups into which the field `cause` of `raftctl history --json` sorts the exact reasons.
+    enum Cause: String { case failed, lease, stopped, lostGuard, systemdSilent }
+
     var outage: Outage
     let since: EventTime
     let state: State
@@ -40,13 +43,11 @@ struct ListedOutage: Equatable {
 
     /// Writes an element of `gaps`.
     func write(to json: inout JSONWriter, clock: (EventTime) -> String) {
-        let cause = ServiceDowntime.Cause(
-            outage.reason.cause, isFromFailedCheck: outage.isFromFailedCheck)
         json.write(clock(since), "since")
         json.write(milliseconds: outage.knownLength ?? .zero, "milliseconds")
         if let bound = outage.bound { json.write(bound == .atMost ? "atMost" : "atLeast", "is") }
         json.write(state == .over, "isOver")
-        json.write(cause.rawValue, "cause")
+        json.write(Cause(of: outage).rawValue, "cause")
         json.write(why, "why")
         if isUnconfirmed { json.write(true, "unconfirmed") }
         writeDetails(to: &json)
@@ -87,20 +88,18 @@ extension ListedOutage {
         if state == .unchecked { outage.bound = outage.bound ?? .atMost }
         if times > 1 { why += ", \(times) times in \((record.endDate - record.startDate).inWords)" }
     }
+}
 
-    /// Shows a gap that a leader of 0.9.0 or earlier has measured, without the stop and the start-up.
-    init(
-        _ gap: ServiceDowntime, in tenure: LeaderTimeline.Tenure, _ machines: MachineNames,
-        at now: Instant
-    ) {
-        let cause = Outage.Cause(rawValue: gap.cause == .stopped ? "ended" : gap.cause.rawValue)
-        var outage = Outage(
-            .init(cause ?? .ended, on: tenure.leadership.leader),
-            id: LeaderTime(tenure.leadership.term, sequence: 0), bound: .atLeast)
-        outage.length = (gap.until ?? now - tenure.since) - gap.from
-        outage.isFromFailedCheck = gap.isFromFailedCheck
-        self.init(
-            outage: outage, since: tenure.since + gap.from, state: gap.until == nil ? .down : .over,
-            why: outage.explanation(naming: machines.name))
+extension ListedOutage.Cause {
+    fileprivate init(of outage: Outage) {
+        self =
+            switch outage.reason.cause {
+            case .failed, .start, .check, .checkTimeout, .address: .failed
+            case .lease, .silent, .died: .lease
+            case .lostGuard: .lostGuard
+            case .systemdSilent: .systemdSilent
+            case .paused where outage.isFromFailedCheck: .failed
+            default: .stopped
+            }
     }
 }

@@ -18,8 +18,6 @@ struct ReportedLeaderChanges: Equatable {
         /// This is the case if the leader was already in office when the reporting peer started
         /// or woke from a freeze.
         var beganEarlier = false
-        /// The gaps of the service, if the peer runs a release that keeps no records.
-        var gaps: [ServiceDowntime] = []
         var hasLeaderGivenWay = false
     }
 
@@ -41,15 +39,12 @@ extension ReportedLeaderChanges {
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }
             isComplete = !page.hasMore
-            if page.offersOutages || page.changes.contains(where: { $0.commandAge != nil }) {
-                hasService = true
-            }
+            if page.offersOutages { hasService = true }
             return page.changes.map { change in
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,
                     at: EventTime(change.age, before: received.arrivalTime),
                     beganEarlier: change.beganEarlier,
-                    gaps: page.offersOutages ? [] : change.downtimes,
                     hasLeaderGivenWay: change.hasLeaderGivenWay)
             }
         }

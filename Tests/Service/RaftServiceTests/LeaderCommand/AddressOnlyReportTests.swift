@@ -76,19 +76,21 @@ struct AddressOnlyReportTests {
     @Test("a gap opens at the third failure, counts from the first, and ends with a pass")
     func gaps() {
         let gaps = CommandStories {
-            let change = $0.peer.leaderHistory.changes(after: 0, at: $0.now).last
-            let lengths = change?.downtimes.map { gap in
-                gap.until.map { "\(($0 - gap.from).milliseconds) ms" } ?? "open"
-            }
-            return Rig.list([change?.commandAge.map { _ in "served" }] + (lengths ?? []))
+            var cluster = $0.cluster
+            return Rig.list(
+                cluster.askForOutages().map { gap in
+                    gap.until.map { "\(($0 - gap.from).milliseconds) ms" } ?? "open"
+                })
         }
         let tell = CommandEvent.call { $0.reportAvailability(to: &$1, .running, at: $2.now) }
         let fail = CommandEvent.all(.longLease(2_000), .wait(1_000), .fail(0), tell)
         let pass = CommandEvent.all(.longLease(2_000), .wait(1_000), .pass, tell)
-        gaps.expect(plain, [serve, tell, fail, fail, pass], "served")
-        gaps.expect(plain, [serve, tell, fail, fail, fail], "served, open")
-        gaps.expect(plain, [serve, tell, fail, .pause, fail, fail, fail, pass], "served, 4000 ms")
-        gaps.expect(plain, [.orderChecks, fail, fail, fail], "nothing")
-        gaps.expect(plain, [.orderChecks, .fail(1), .start, fail, fail], "open")
+        let serve = CommandEvent.all(.trackOutages, serve, tell)
+        gaps.expect(plain, [serve, fail, fail, pass], "nothing")
+        gaps.expect(plain, [serve, fail, fail, fail], "open")
+        gaps.expect(plain, [serve, fail, .pause, fail, fail, fail, pass], "4000 ms")
+        let check = CommandEvent.all(.trackOutages, .orderChecks)
+        gaps.expect(plain, [check, fail, fail, fail], "nothing")
+        gaps.expect(plain, [check, .fail(1), .start, fail, fail], "open")
     }
 }

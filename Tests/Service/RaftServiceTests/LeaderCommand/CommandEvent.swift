@@ -72,6 +72,8 @@ extension CommandEvent {
     static let resume = Self.call { command, _, step in command.setPaused(false, &step) }
     static let checkDeadlines = Self.call { command, _, step in command.markStuckIfOverdue(&step) }
     static let orderChecks = Self.call { $0.startOrStopMachineHealthCheck(on: $1, &$2) }
+    /// Makes the peer record outages, which it otherwise does only if it runs the command itself.
+    static let trackOutages = Self.call { $1.outages.advanceAsLeader($1.node, at: $2.now) }
     static let ask = requestToLead(isPending: true)
     static let withdraw = requestToLead(isPending: false)
     static let loseProgram = inspect(ServiceInspection(startBlocker: "no program"))

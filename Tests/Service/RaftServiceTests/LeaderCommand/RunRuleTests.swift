@@ -146,16 +146,14 @@ struct RunRuleTests {
     func history() {
         let outages = CommandStories {
             var cluster = $0.cluster
-            guard case .leaderChanges(let page)? = cluster.ask(.leaderChanges(after: 0)) else {
-                return "no reply"
-            }
-            return Rig.list(page.changes.flatMap(\.downtimes).map { "\($0.cause)" })
+            return Rig.list(cluster.askForOutages().map { "\($0.cause)" })
         }
-        outages.expect(.command, [.start], "nothing")
-        outages.expect(.command, [.manage, .cannotStart], "failed")
         let tell = CommandEvent.call { $0.reportAvailability(to: &$1, .running, at: $2.now) }
+        outages.expect(.command, [.trackOutages, .start, tell], "nothing")
+        outages.expect(.command, [.trackOutages, .manage, .cannotStart], "start")
         outages.expect(
-            .command, [.start, .crash, .renew, .start, tell, .guardDies], "failed, lostGuard")
+            .command, [.trackOutages, .start, tell, .crash, .renew, .start, tell, .guardDies],
+            "failed, lostGuard")
     }
 
     @Test("a report counts at most the last 1,000 interruptions, and the metric counts them all")
