@@ -54,7 +54,7 @@ extension Example {
             #"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":{"lease":false}}"#,
             .query(.state, sequence: 5)),
         Example(
-            #"{"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"GetState","reply":{"id":2,"role":"follower","term":3,"isLeader":false,"leader":1,"votedFor":1,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0}}"#,
+            #"{"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"GetState","reply":{"id":2,"role":"follower","term":3,"isLeader":false,"leader":1,"votedFor":1,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"mayVote":true}}"#,
             .reply(
                 .state(
                     .init(
@@ -205,7 +205,7 @@ extension Example {
     private static let clients = [
         clientReply(
             "GetState",
-            #"{"id":3,"role":"leader","term":4,"isLeader":true,"leader":3,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"cause":"handover","lease":287}"#,
+            #"{"id":3,"role":"leader","term":4,"isLeader":true,"leader":3,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"cause":"handover","lease":287,"mayVote":true}"#,
             .state(
                 .init(
                     id: NodeID(3), role: .leader, term: Term(4), leader: NodeID(3), votedFor: nil,
@@ -225,11 +225,11 @@ extension Example {
                         reason: "no such file")))),
         clientReply(
             "GetState",
-            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"refusingPeers":"0,2"}"#,
+            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"mayVote":true,"refusingPeers":"0,2"}"#,
             .state(reportWithRefusingPeers)),
         clientReply(
             "GetState",
-            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"store":{"revision":9,"keys":2,"bytes":140,"logBytes":60,"snapshotIndex":7,"snapshotBytes":50}}"#,
+            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"mayVote":true,"store":{"revision":9,"keys":2,"bytes":140,"logBytes":60,"snapshotIndex":7,"snapshotBytes":50}}"#,
             .state(reportWithStore)),
         query("Transfer", "{}", .transfer(to: nil)),
         query("Transfer", #"{"to":3}"#, .transfer(to: NodeID(3))),
@@ -257,7 +257,7 @@ extension Example {
             .vouch(.init(isAccepted: true, leader: nil, term: Term(4)))),
         clientReply(
             "GetState",
-            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0","failback":{"to":3,"in":40000}}"#,
+            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"mayVote":true,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0","failback":{"to":3,"in":40000}}"#,
             .state(drainedWitness)),
         query("History", #"{"after":7}"#, .leaderChanges(after: 7)),
         clientReply(

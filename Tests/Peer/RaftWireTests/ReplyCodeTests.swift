@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftWire
 
-@Suite("A reply has a code for programs beside each sentence for people")
+@Suite("A client reads a reply from its fields, and never from its sentences")
 struct ReplyCodeTests {
     /// Returns a reply as a client decodes it.
     private func received(_ reply: Reply) throws -> Reply? {
@@ -50,5 +50,19 @@ struct ReplyCodeTests {
             reason: "it failed (exit-code): see journalctl -u nginx.service")
         report.command?.unitFailure = failure
         #expect(try received(.state(report)) == .state(report))
+    }
+
+    @Test("a peer whose report has only the required fields counts as a voter")
+    func shortestReport() throws {
+        let json = """
+            {"v":1,"cluster":"demo","from":2,"seq":5,"rpc":"GetState","reply":{"id":2,\
+            "role":"follower","term":3,"isLeader":false,"leader":1,"votedFor":1,"commitIndex":0,\
+            "lastLogIndex":0,"lastLogTerm":0}}
+            """
+        let report = StateReport(
+            id: NodeID(2), role: .follower, term: Term(3), leader: NodeID(1), votedFor: NodeID(1),
+            commitIndex: .zero, lastLog: .zero, mayVote: true)
+        let expected = Datagram.reply(.state(report), from: NodeID(2), sequence: 5)
+        #expect(try codec.decode(Array(json.utf8)) == expected)
     }
 }

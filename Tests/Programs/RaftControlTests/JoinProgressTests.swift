@@ -142,9 +142,9 @@ struct JoinProgressTests {
             progress.readinessMessages(try servingView(of: 3, change).verdict)
         }
         let wider = try cluster(of: 4).digest
-        verify(try lines { $0[2].configuration = wider }, are: invitation)
+        verify(try lines { $0[2].useFile(with: wider) }, are: invitation)
         verify(
-            try lines { $0[1].configuration = wider },
+            try lines { $0[1].useFile(with: wider) },
             are: """
                 The cluster waits: peer 2 has a different list of peers than this machine's \
                 cluster.json: after raftctl update, invite every machine; otherwise give every \

@@ -160,7 +160,7 @@ struct MembersTests {
             try Replies(answering: []).output(),
             are: """
                 - no answer | - no answer | - no answer
-                waiting: no peer answers, or all run an earlier version
+                waiting: no peer answers
                 check that raftd runs on db1, db2 and db3, and that the firewall lets UDP \
                 ports 7001, 7002 and 7003 pass
                 """)
@@ -176,7 +176,7 @@ struct MembersTests {
             try Replies(members: nil, answering: [1, 2]).output(),
             are: """
                 member same | member same | member no answer
-                waiting: the cluster is fixed: db3 does not answer, or runs an earlier version
+                waiting: the cluster is fixed: db3 does not answer
                 check that raftd runs on db3, and that the firewall lets UDP port 7003 pass
                 """)
         let lonely = follower(2, of: 1)
@@ -285,9 +285,8 @@ struct MembersTests {
             try Replies(members: nil, answering: [1]).status().json.lastLine,
             is: """
                 {"members":[1,2,3],"wanted":[1,2,3],"waitingFor":["the cluster is fixed: db2 \
-                does not answer, or runs an earlier version","the cluster is fixed: db3 does \
-                not answer, or runs an earlier \
-                version"],"fixed":true,"peers":[{"id":1,"address":"db1:7001","part":"member",\
+                does not answer","the cluster is fixed: db3 does \
+                not answer"],"fixed":true,"peers":[{"id":1,"address":"db1:7001","part":"member",\
                 "reachable":true,"sameIds":true,"disk":1,"history":null},{"id":2,\
                 "address":"db2:7002","part":"member","reachable":false},{"id":3,\
                 "address":"db3:7003","part":"member","reachable":false}]}

@@ -134,16 +134,13 @@ struct StoreCommandTests {
     func silence() throws {
         try withPeers { peers in
             peers.change { $0.hasStore = false }
-            let old = peers.run("put a 1 --timeout 800")
-            #expect(old.status == .tryAgain)
+            let put = peers.run("put a 1 --timeout 800")
+            #expect(put.status == .tryAgain)
             #expect(
-                old.error.hasPrefix(
+                put.error.hasPrefix(
                     "nothing was changed within 800 ms: peer 1 leads term 4, and does not"))
-            #expect(old.error.hasSuffix("if its raftd is an earlier version, upgrade it"))
-            peers.change { $0.version = "0.2.0" }
-            let slow = peers.run("get a --default 0 --timeout 100")
-            #expect(slow.status == .tryAgain)
-            #expect(!slow.error.contains("upgrade"))
+            #expect(put.error.hasSuffix("try a longer --timeout"))
+            #expect(peers.run("get a --default 0 --timeout 100").status == .tryAgain)
             peers.change {
                 $0.hasStore = true
                 $0.leader = nil

@@ -83,6 +83,13 @@ func changedView(_ change: (inout [StateReport]) -> Void) throws -> ClusterView 
 }
 
 extension StateReport {
+    /// Gives the peer another cluster file, and leaves it its disk and its membership record.
+    mutating func useFile(with digest: ConfigurationDigest) {
+        let header = configuration?.membershipHeader
+        configuration = digest
+        configuration?.membershipHeader = header
+    }
+
     fileprivate var withLease: StateReport {
         var report = self
         report.holdsLease = true
@@ -105,7 +112,6 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
         reports[index].version = "0.3.0"
         reports[index].command = CommandReport(
             state: index == 0 ? .running : .idle, timeInState: .zero)
-        reports[index].mayVote = true
         reports[index].holdsLease = index == 0
     }
     change(&reports)

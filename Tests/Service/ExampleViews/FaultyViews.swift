@@ -14,9 +14,7 @@ func faultyViews() throws -> [ClusterView] {
         return Int(seed >> 33) % limit
     }
     func setConfiguration(_ peer: inout StateReport, ids: [NodeID], _ timing: Timing) {
-        let membershipHeader = peer.configuration?.membershipHeader
-        peer.configuration = ConfigurationDigest(Membership(ids), timing, layout: [])
-        peer.configuration?.membershipHeader = membershipHeader
+        peer.useFile(with: ConfigurationDigest(Membership(ids), timing, layout: []))
     }
     let one = NodeID(1)
     let two = NodeID(2)

@@ -129,7 +129,7 @@ struct AdviceTests {
         var reports = try servingView().reports
         for index in 0...2 { reports[index].members.removeLast() }
         reports[2].isRemoved = true
-        reports[0].configuration = try cluster(of: 2).digest
+        try reports[0].useFile(with: cluster(of: 2).digest)
         #expect(try remedy(.removed, installedView(of: 3, reports)) == nil)
 
         reports[1].configuration = reports[0].configuration

@@ -165,8 +165,6 @@ struct ClusterDetectionTests {
     func readiness() throws {
         let reason = Question(text: { view in view.reasonNotReady(view.peers[2]).map { "\($0)" } })
         try reason.gives("outdatedRelease") { $0[2].downgrade() }
-        try reason.gives("") { $0[2].downgrade(to: "0.3.0") }
-        try reason.gives("") { $0[2].version = "0.2.0" }
         try reason.gives("") {
             $0[2].downgrade(to: nil)
             $0[2].isShortened = true

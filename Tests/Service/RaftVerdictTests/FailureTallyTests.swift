@@ -45,6 +45,7 @@ struct FailureTallyTests {
         let failures = failures(since: try servingView())
         try failures.gives("") {
             $0[1].command?.exits = 1
+            $0[1].command?.reportedHealth = health(failedRuns: 0)
             $0[1].warmUp()
         }
         try failures.gives("2") {

@@ -33,13 +33,6 @@ struct MoveProofTests {
         expect(staysDrained: false) { $0.change(2) { $0.command = nil } }
         expect(staysDrained: false) { $0.start(on: 1) }
         expect(staysDrained: true) { $0.start(on: 3) }
-
-        // For an earlier release, a new term is the only sign of a failure.
-        expect(staysDrained: true) { $0.change(2) { $0.command?.reportedHealth = nil } }
-        expect(staysDrained: false) {
-            $0.start(on: 3)
-            $0.change(3) { $0.command?.reportedHealth = nil }
-        }
     }
 
     @Test("a leader that is missing when the time runs out gets 2 s to reappear")

@@ -60,7 +60,7 @@ struct PrecedenceTests {
                 reports[index].silentMembers = [NodeID(2)]
                 reports[index].restartKeys = "timeouts"
             }
-            reports[1].configuration = new
+            reports[1].useFile(with: new)
             reports[1].leader = nil
             reports[1].foreignPeer = ForeignPeer(.member, id: NodeID(1), at: "127.0.0.1:7001")
         }
@@ -79,7 +79,7 @@ struct PrecedenceTests {
         let view = try servingView(of: 4) { reports in
             for index in 0...2 {
                 reports[index].members.removeLast()
-                reports[index].configuration = digest(3)
+                reports[index].useFile(with: digest(3))
             }
             reports[3].members = []
             reports[3].leader = nil

@@ -99,9 +99,8 @@ package struct StateReport: Hashable, Sendable {
     ///
     /// A peer whose disk was replaced reports false until it has heard from the other peers. A
     /// follower that has lost its log reports false until it has caught up, because in the meantime
-    /// it refuses some candidates. The value is `nil` if the peer runs an earlier release that does
-    /// not report this.
-    package var mayVote: Bool?
+    /// it refuses some candidates. A report without this field counts as true.
+    package var mayVote: Bool
 
     /// The peers that must reply before the reporting peer may vote.
     ///
@@ -284,7 +283,7 @@ package struct StateReport: Hashable, Sendable {
     package init(
         id: NodeID, role: Role, term: Term, leader: NodeID?, votedFor: NodeID?,
         commitIndex: LogIndex, lastLog: LogPosition, cause: String? = nil, lease: Duration? = nil,
-        mayVote: Bool? = nil, configuration: ConfigurationDigest? = nil,
+        mayVote: Bool = true, configuration: ConfigurationDigest? = nil,
         key: String? = nil, command: CommandReport? = nil
     ) {
         self.id = id
@@ -324,7 +323,7 @@ extension StateReport: ReplyBody {
             lastLog: try fields.logPosition("lastLogTerm", "lastLogIndex"),
             cause: try fields.textIfPresent("cause"),
             lease: try fields.millisecondsIfPresent("lease"),
-            mayVote: try fields.contains("mayVote") ? fields.flag("mayVote") : nil,
+            mayVote: try fields.flagIfPresent("mayVote", else: true),
             configuration: try fields.configurationDigest(),
             key: try fields.textIfPresent("key"),
             command: try fields.contains("command")
@@ -391,7 +390,7 @@ extension StateReport: ReplyBody {
         try fields.writeIfPresent(lease, "lease")
         fields.writeIfSet(reportsLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")
-        if let mayVote { fields.write(mayVote, "mayVote") }
+        fields.write(mayVote, "mayVote")
         fields.write(numbers: awaitedPeers, "awaitedPeers")
         fields.write(numbers: refusingPeers, "refusingPeers")
         fields.write(numbers: silentMembers, "unheard")

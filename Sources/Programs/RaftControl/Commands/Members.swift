@@ -29,8 +29,7 @@ extension Command {
                 not answer is assumed to have kept its disk. Exits with 1 if a peer hears from
                 another cluster with the same name, or answers only at its old address.
 
-                A cluster is called "fixed" until all of its peers have answered with a version that
-                can change the members while it runs, for example during an upgrade from 0.1.0.
+                A new cluster is called "fixed" until all of its peers have answered one leader.
                 Until then, a membership change needs restarts.
                 """,
             flags: [.untilSettled],

@@ -25,9 +25,8 @@ extension Command {
             explanation: """
                 Gets a cluster to elect a leader when a peer refuses to vote because it cannot tell
                 whether voting is safe. With vouch, you confirm what the peer cannot find out for
-                itself. You need it only in a cluster that raftctl members calls "fixed", such as
-                during an upgrade from 0.1.0, or to rescue the store from a copy of a data
-                directory.
+                itself. You need it only in a cluster that raftctl members calls "fixed", or to
+                rescue the store from a copy of a data directory.
 
                 Use --never-ran for a brand-new peer. A peer with an empty disk may have forgotten a
                 vote, so it does not vote until all other peers have answered it. If one of them is

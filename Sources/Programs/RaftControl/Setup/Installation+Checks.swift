@@ -107,8 +107,7 @@ extension Installation {
             : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
         defer {
-            // An interrupted command of an earlier release may have left a copy of the keys.
-            for path in [file, "\(directory)/keys"] { try? FileUtilities.remove(path) }
+            try? FileUtilities.remove(file)
             if isDryRun { FileUtilities.removeIfEmpty(directory) }
         }
         var arguments = ["--check", "--before-setup", "--json"]

@@ -60,7 +60,7 @@ extension StateReport {
         json.write(holdsLease, "holdsLease")
         if let electionTimer { json.write(milliseconds: electionTimer, "electionTimer") }
         if let key { json.write(key, "key") }
-        if let mayVote { json.write(mayVote, "mayVote") }
+        json.write(mayVote, "mayVote")
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
         if !silentMembers.isEmpty { json.write(silentMembers.map(\.number), "unheard") }
         if !replayingPeers.isEmpty { json.write(replayingPeers.map(\.number), "replayed") }

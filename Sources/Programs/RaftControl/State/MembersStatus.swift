@@ -14,7 +14,7 @@ internal import RaftWire
 /// it.
 ///
 /// The actual members come from the newest membership record that any peer reports. A cluster is
-/// called *fixed* while it has no such record, for example because a peer runs an earlier version.
+/// called *fixed* while it has no such record, which is until one leader has heard all peers.
 /// Its members are then simply the peers in the cluster file.
 struct MembersStatus {
     private let file: ClusterConfiguration
@@ -204,15 +204,13 @@ struct MembersStatus {
     }
 
     private var reasonsRecordIsMissing: [String] {
-        guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
+        guard !reports.isEmpty else { return ["no peer answers"] }
         let silent = desiredMembers.filter { report(of: $0) == nil }
         return silent.isEmpty
             ? fileMismatchMessages(ignoring: []) + [
                 "the cluster is fixed until it has a leader that hears all peers"
             ]
-            : silent.map {
-                "the cluster is fixed: \(machineName($0)) does not answer, or runs an earlier version"
-            }
+            : silent.map { "the cluster is fixed: \(machineName($0)) does not answer" }
     }
 
     /// The blockers that the peers report, with machine names instead of ids in their sentences.

@@ -101,14 +101,10 @@ final class DatagramStore: StoreAccess {
         if let cause = view.verdict.storeStallExplanation {
             return StoreProblem(.busy, "\(prefix) within \(store.timeout.inWords): \(cause)")
         }
-        // Releases of `raftd` that have no store do not report their version either.
-        let isOld = view.report(of: agreedLeader.leader)?.version == nil
         return StoreProblem(
             .busy,
             "\(prefix) within \(store.timeout.inWords): \(agreedLeader), and does not answer requests for the "
-                + "store; "
-                + (isOld
-                    ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))
+                + "store; try a longer --timeout")
     }
 }
 

@@ -35,7 +35,7 @@ extension ClusterView {
         let members = members
         let uncounted = outdatedPeers + distantPeers + lost
         var voters = reports.filter { report in
-            report.leaderAndTerm == agreedLeader && report.mayVote != false && !report.isDiskHung
+            report.leaderAndTerm == agreedLeader && report.mayVote && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
         func removalPriority(_ report: StateReport) -> (cuts: Int, Int) {

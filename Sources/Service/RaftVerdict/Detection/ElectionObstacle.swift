@@ -51,7 +51,7 @@ extension StateReport {
     private var neededLog: LogPosition { lostEntry ?? lastLog }
 
     fileprivate func canVote(forOneOf peers: [StateReport]) -> Bool {
-        mayVote != false && !isDiskHung && peers.contains { $0.lastLog >= neededLog }
+        mayVote && !isDiskHung && peers.contains { $0.lastLog >= neededLog }
     }
 
     fileprivate func wouldVote(for candidate: StateReport) -> Bool {

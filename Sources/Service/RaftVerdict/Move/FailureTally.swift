@@ -59,8 +59,6 @@ struct FailureTally: Sendable {
         guard let command = report.command, let previous = latestReports[report.id]?.report.command
         else { return 0 }
         let health = command.health
-        // The counter of an older peer includes the exits of a waiting standby.
-        if command.waitingStandby != nil, health.failure == nil { return 0 }
         // The counter starts at zero again when the peer restarts.
         let growth = health.failedRuns - min(health.failedRuns, previous.health.failedRuns)
         return min(Int(clamping: growth), ServiceMove.maximumFailuresOnOnePeer)
@@ -91,7 +89,7 @@ struct FailureTally: Sendable {
             guard let (peer, time) = latestReports[id], now < time + Self.silenceTimeout else {
                 return false
             }
-            return count(on: id) == 0 && peer.isWillingToLead && peer.mayVote != false
+            return count(on: id) == 0 && peer.isWillingToLead && peer.mayVote
                 && peer.catchUp == nil && !peer.lacksCommand && peer.command?.health.blocker == nil
         }
     }

@@ -124,7 +124,6 @@ package struct ServiceMove: Sendable {
     private var lastRecipient: NodeID?
     private var lastRefusal: ControlReply?
     var nextStayRequest = Instant.zero
-    private var firstSuccessorTerm: Term?
 
     /// Whether the time of `--monitor` is over, and the move waits for a health check to pass.
     var isAwaitingCheck = false
@@ -360,7 +359,6 @@ extension ServiceMove {
     }
 
     private mutating func awaitProof(_ view: ClusterView, at now: Instant) -> Decision {
-        firstSuccessorTerm = firstSuccessorTerm ?? view.leaderReport?.term
         if goal.target != nil, !failedRuns.isEmpty { return giveUp(.failed) }
         if let leader = view.provenLeader, goal.accepts(leader) {
             proof = (leader, failedRuns.count)
@@ -374,11 +372,8 @@ extension ServiceMove {
             if view.leaderReport == nil, now < lastAgreement + Self.incompleteViewTimeout {
                 return .act(.wait)
             }
-            // An older peer leaves no trace but a new term when it exits under `--on-exit exit`.
-            let hasOlderLeader = view.leaderReport?.command?.reportedHealth == nil
-            let mayHaveFailed = hasOlderLeader && view.leaderReport?.term != firstSuccessorTerm
             let mayGoOn =
-                goal.target == nil && monitoringTime == nil && failedRuns.isEmpty && !mayHaveFailed
+                goal.target == nil && monitoringTime == nil && failedRuns.isEmpty
                 && isStartingAtDestination(view)
             return mayGoOn ? finish(.starting) : giveUp(.timedOut)
         }
