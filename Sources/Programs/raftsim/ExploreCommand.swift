@@ -18,8 +18,6 @@ enum ExploreCommand {
         "--probing", .none, "followers probe a late leader and detect refused connections")
     static let transfers = Flag(
         "--transfers", .none, "leaders are asked to hand over, at any time, to any follower")
-    /// The name of `--transfers` in earlier releases.
-    static let handOver = Flag("--hand-over", .none, "", isHidden: true)
     static let releases = Flag(
         "--releases", .none, "leaders without a timely majority give way and release their lease")
     static let fresh = Flag("--fresh", .none, "the peers start with empty disks")
@@ -42,8 +40,8 @@ enum ExploreCommand {
             violation, and with 2 if it stopped early.
             """,
         flags: [
-            peers, terms, crashes, wipes, entries, snapshots, probing, transfers, handOver,
-            releases, fresh, replace, thorough, seconds, memory,
+            peers, terms, crashes, wipes, entries, snapshots, probing, transfers, releases, fresh,
+            replace, thorough, seconds, memory,
         ], examples: ["raftsim explore --peers 3 --terms 2 --crashes 1"])
 
     /// Runs the exploration, prints its results, and returns the exit status.
@@ -93,7 +91,7 @@ enum ExploreCommand {
         bounds.wipes = try arguments.parseCount(wipes, in: 0...1) ?? 0
         bounds.entries = try arguments.parseCount(entries, in: 0...4) ?? 0
         bounds.isProbing = arguments.has(probing)
-        bounds.transfersLeadership = arguments.has(transfers) || arguments.has(handOver)
+        bounds.transfersLeadership = arguments.has(transfers)
         bounds.releasesLeases = arguments.has(releases)
         bounds.startsWithEmptyDisks = arguments.has(fresh)
         bounds.takesSnapshots = arguments.has(snapshots)

@@ -69,11 +69,6 @@ extension Flag {
     static let details = Flag("--details", .none, "with --trace: also the debug-level events")
     static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
     static let svg = Flag("--svg", .file, "draw the run as an SVG image")
-
-    /// A flag that is ignored, but is still accepted for compatibility with earlier releases.
-    static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
-    /// A flag that is ignored, but is still accepted for compatibility with earlier releases.
-    static let members = Flag("--members", .none, "", isHidden: true)
 }
 
 extension FaultKind {
@@ -98,8 +93,7 @@ let syntax = ProgramSyntax(
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
         .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .links, .combined,
-        .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker, .noBytes,
-        .members,
+        .electionTimeout, .with, .without, .trace, .details, .page, .svg, .worker,
     ],
     commands: [ExploreCommand.syntax, DistanceCommand.syntax],
     sections: [

@@ -95,10 +95,10 @@ extension ParsedArguments {
         return size...size
     }
 
-    /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`, `0...999`).
+    /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`).
     func parseRange(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
         guard let text = value(flag) else { return nil }
-        for (separator, extra) in [("..<", UInt64(0)), ("...", 1), ("..", 0), ("-", 1)] {
+        for (separator, extra) in [("..<", UInt64(0)), ("..", 0), ("-", 1)] {
             let ends = text.split(separator: separator, omittingEmptySubsequences: false)
             guard ends.count == 2, let first = UInt64(ends[0]), let last = UInt64(ends[1]),
                 last < .max, first < last + extra
@@ -109,13 +109,10 @@ extension ParsedArguments {
             for: flag, expected: "a range such as 0..1000 or 0-999", found: text)
     }
 
-    /// Maps the fault names of earlier releases to the current names.
-    private static let renamedFaults: [Substring: String] = ["hand-over": "transfer"]
-
     fileprivate func faultKinds(_ flag: Flag) throws(UsageError) -> [FaultKind] {
         var kinds: [FaultKind] = []
         for name in (value(flag) ?? "").split(whereSeparator: { ", ".contains($0) }) {
-            guard let kind = FaultKind(rawValue: Self.renamedFaults[name] ?? String(name)) else {
+            guard let kind = FaultKind(rawValue: String(name)) else {
                 let known = FaultKind.allCases.map { "\($0)" }.joined(separator: ", ")
                 throw invalidValueError(
                     for: flag, expected: "kinds of faults (\(known))", found: String(name))

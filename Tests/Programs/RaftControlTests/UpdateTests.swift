@@ -214,7 +214,7 @@ struct UpdateTests {
         let steps =
             "--witness db3 --prefer db2 --port 7002 --election-timeout 1500ms --on-exit resign -- app"
         #expect(try files(steps).shellArguments.joined(separator: " ") == "db1 db2 db3 \(steps)")
-        #expect(try files("\(steps); db3 db2 db1 --force \(steps)") == files(steps))
+        #expect(try files("\(steps); db3 db2 db1 \(steps)") == files(steps))
         #expect(try files("--prefer db2; db1").shellArguments == ["db1", "--election-timeout 3s"])
     }
 

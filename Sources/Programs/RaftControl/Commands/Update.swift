@@ -14,10 +14,6 @@ extension Flag {
         "--without", .required("FLAG"),
         "remove an option, such as check-command or prefer; --without command removes the "
             + "service's command; may be repeated")
-
-    /// A hidden `--force` that has no effect, so that a script can pass `update` the same arguments
-    /// as `init`.
-    fileprivate static let ignoredForce = Flag("--force", .none, "", isHidden: true)
 }
 
 extension Command {
@@ -65,7 +61,7 @@ extension Command {
                 leader.
                 """,
             flags: ClusterFileEditor.flags
-                + [.move, .without, .untriedCheck, .dryRun, .ignoredForce] + ServiceOptions.flags,
+                + [.move, .without, .untriedCheck, .dryRun] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
             trailingArguments: .init(
                 "COMMAND ARG...", "the command to run on the leader, as the user raft"),
