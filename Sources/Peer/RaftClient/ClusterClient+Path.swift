@@ -7,7 +7,7 @@ extension ClusterClient {
     /// ones, and of the peers that the test cannot judge because they answer neither.
     ///
     /// The test uses a request for metrics, which has the maximum length and gets a reply that is
-    /// nearly as long. That exercises both directions, and works with peers of every release.
+    /// nearly as long. That exercises both directions.
     package func peersLosingLongDatagrams(among indices: [Int], timeout: Duration) throws
         -> (losing: [Int], silent: [Int])
     {

@@ -134,8 +134,8 @@ extension DatagramCodec {
 package enum Datagram: Hashable, Sendable {
     /// A Raft message from one peer to another.
     ///
-    /// `configuration` is the digest of the sender's cluster file. It is `nil` if the sender runs
-    /// an earlier release that does not send one.
+    /// `configuration` is the digest of the sender's cluster file. It is `nil` if the sender has
+    /// left it out, which only a receiver without a disk id accepts.
     case peer(
         from: NodeID, to: NodeID, sequence: UInt64, Message,
         configuration: ConfigurationDigest? = nil)

@@ -60,7 +60,7 @@ package enum Query: Hashable, Sendable {
     /// Asks for the leader changes that follow the change with the given number (`History`).
     ///
     /// Zero asks for all changes. With `thenOutages`, the last page leads on to the outages, unless
-    /// the peer runs an earlier release, which would leave that query unanswered.
+    /// the peer has neither a service nor a record of one.
     case leaderChanges(after: UInt64, thenOutages: Bool = false)
 
     /// Asks for the outages of the service, skipping the given number of items (`Outages`).
@@ -75,7 +75,7 @@ package enum Query: Hashable, Sendable {
 
     /// Returns the request that keeps a leader from handing over to a preferred peer for 10 s.
     ///
-    /// It is a transfer to the leader itself, which every release refuses without harm.
+    /// It is a transfer to the leader itself, which the leader refuses without harm.
     package static func stay(on leader: NodeID) -> Query { .transfer(to: leader) }
 
     /// The size in bytes to which the query is padded, which is also the maximum size of its reply.
@@ -108,8 +108,6 @@ package enum Query: Hashable, Sendable {
     private var wireForm: (rpc: RPC, arguments: ArgumentWriter?) {
         switch self {
         case .state: (.getState, { $0.write(false, "lease") })
-        // The argument is written explicitly, because not every release treats a missing `lease` as
-        // true.
         case .lease: (.getState, { $0.write(true, "lease") })
         case .paths:
             (

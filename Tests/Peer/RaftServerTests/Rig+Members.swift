@@ -49,8 +49,7 @@ extension ServerSettings {
         return file
     }
 
-    /// These settings without a membership record, as for a new peer or a peer whose cluster runs
-    /// an earlier release.
+    /// These settings without a membership record, as for a new peer or a peer of a fixed cluster.
     var fixed: ServerSettings {
         var settings = self
         settings.record = nil

@@ -33,7 +33,7 @@ struct Rig {
     /// Whether the other peers report that they are willing to lead.
     var isWillingToLead = true
 
-    /// What the other peers report about their links, where `nil` means an earlier release.
+    /// What the other peers report about their links, where `nil` means nothing.
     var links: LinkRating?
 
     /// The fitness to lead that the other peers report, by peer id.

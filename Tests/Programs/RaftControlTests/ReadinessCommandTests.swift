@@ -57,7 +57,7 @@ struct ReadinessCommandTests {
     }
 
     @Test(
-        "the run of an older peer is proven once it has lasted 5 s and passed any health check",
+        "a run whose health is missing from the reply is proven once it has lasted 5 s and passed any health check",
         arguments: [(4, false, false), (5, true, false), (5, false, true)])
     func served(seconds: Int, isUnchecked: Bool, mayGo: Bool) throws {
         let view = try servingView {

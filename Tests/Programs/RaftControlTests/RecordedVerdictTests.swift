@@ -8,9 +8,9 @@ import Testing
 @testable import RaftControl
 @testable import RaftVerdict
 
-@Suite("The results that scripts rely on are the same as in version 0.3.0")
+@Suite("The results that scripts rely on are the same as in version 0.9.5")
 struct RecordedVerdictTests {
-    /// The results of version 0.3.0, with one base-32 digit for each view.
+    /// The results of version 0.9.5, with one base-32 digit for each view.
     ///
     /// The five bits of a digit are the five results that `statuses()` computes.
     private let recorded = """
@@ -27,7 +27,7 @@ struct RecordedVerdictTests {
         """.filter { !$0.isNewline }
 
     @Test(
-        "raftctl gives the same health results as version 0.3.0 for 900 faulty clusters"
+        "raftctl gives the same health results as version 0.9.5 for 900 faulty clusters"
     )
     func statuses() throws {
         let views = try faultyViews()
@@ -48,7 +48,7 @@ struct RecordedVerdictTests {
         #expect(zip(all, recorded).enumerated().filter { $1.0 != $1.1 }.map(\.offset) == [])
     }
 
-    @Test("raftctl state --json still has every field that it had in version 0.3.0")
+    @Test("raftctl state --json still has every field that it had in version 0.9.5")
     func fields() throws {
         let parts = try faultyViews().prefix(200).flatMap { $0.json.split(separator: ":") }
         let names = Set(parts.compactMap { $0.last == "\"" ? $0.split(separator: "\"").last : nil })

@@ -102,7 +102,7 @@ struct MonitoredCheckTests {
         stage.expect(.wait, at: 32.5)
     }
 
-    @Test("a shortened reply does not pass for that of an earlier release")
+    @Test("a reply that has lost its health does not end the watch")
     func shortenedReply() throws {
         var stage = try startOfWatch()
         stage.change(2) {

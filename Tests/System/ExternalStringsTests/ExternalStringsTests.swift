@@ -20,7 +20,7 @@ import Testing
 /// Pins the strings that enums derive from the names of their cases.
 ///
 /// These strings appear in datagrams, JSON output, metrics, log events, flags and file names. The
-/// compiler accepts a renamed case, but programs written against an earlier release would break.
+/// compiler accepts a renamed case, but the programs that read them would break.
 /// To rename such a case, give it its old string as an explicit raw value.
 struct ExternalStringsTests {
     @Test("no enum raw value that other programs rely on has been renamed or removed")

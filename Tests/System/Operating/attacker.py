@@ -116,7 +116,7 @@ class Attacker:
         return text[:-1] + signature + b"}" if signature else text
 
     def standing(self, sender):
-        """What a peer has said about itself; a datagram without that is an earlier version's."""
+        """What a peer has said about itself, without which its datagrams are dropped."""
         names = ("configuration", "layout", "disk", "history", "membersTerm", "membersNumber")
         for heard in reversed(list(self.tape)):
             if heard.source == self.addresses[sender] and b'"membersNumber"' in heard.bytes[:300]:

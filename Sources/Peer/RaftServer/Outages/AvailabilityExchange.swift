@@ -8,7 +8,7 @@ struct AvailabilityExchange: Hashable, Sendable {
     /// Until when a leader sends updates with its latest record, even if the service is up.
     private var repeatUntil = Instant.zero
     private var lastSendTimes: [NodeID: Instant] = [:]
-    /// The last term whose leader has sent an update, which a leader of 0.9.0 never does.
+    /// The last term whose leader has sent an update, which one without any work never does.
     private(set) var confirmedTerm = Term.zero
 
     private static let repeatDuration = Duration.seconds(2)
@@ -67,7 +67,7 @@ struct AvailabilityExchange: Hashable, Sendable {
             return Availability(outage, from: leader, at: time)
         }
         switch message {
-        // Under an earlier release, the service may have been down for any time before.
+        // If a leader hands over without an update, the service may have been down for any time.
         case .timeoutNow(let request) where !request.isLeaderDead:
             return unmeasured(.steppedDown, .atLeast, in: request.term)
         case .appendEntries(let request) where request.term != confirmedTerm:

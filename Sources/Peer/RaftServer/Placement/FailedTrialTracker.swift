@@ -23,8 +23,8 @@ struct FailedTrialTracker: Hashable, Sendable {
 
     /// Records a failed run on this peer, which `runs` already includes.
     mutating func recordFailure(_ runs: RecentRuns) {
-        // After a proven run, the service has last worked here, so there is no fallback. A full
-        // list from an older peer may have lost the failure of the last working peer.
+        // After a proven run, the service has last worked here, so there is no fallback. After
+        // failures on eight different peers, a full list may have lost that of the fallback.
         if let home = runs.fallbackPeer, !runs.isFull { evidence = .failed(home: home) }
     }
 

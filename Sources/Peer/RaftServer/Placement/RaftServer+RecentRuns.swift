@@ -4,7 +4,7 @@ package import RaftWire
 // Passes `RecentRuns` from one leader to the next, in heartbeats and in `TimeoutNow`.
 //
 // A message without that field means that the service works on its sender. So a healthy cluster
-// sends nothing extra, and a leader of an older release counts as working.
+// sends nothing extra.
 //
 // Under `--on-exit exit`, a leader may exit without a successor, and be elected again. It leaves the
 // value with its followers in a last probe, and gets it back in the replies to its first one.

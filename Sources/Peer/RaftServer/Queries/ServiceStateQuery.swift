@@ -38,8 +38,7 @@ extension RaftServer {
     /// Asks the leader for the state of its service, if this peer is a follower and knows the
     /// leader.
     ///
-    /// The query is sent as a client's GetState request, so a leader that runs an earlier release
-    /// answers it too.
+    /// The query is sent as a client's GetState request, whose reply already has that state.
     package mutating func queryLeaderForServiceState(_ step: inout ServerStep) {
         guard let leader = node.leader, leader != node.id,
             let endpoint = peers.endpoint(of: leader, at: step.now)

@@ -4,7 +4,7 @@ internal import RaftWire
 
 /// A GetState request that this peer has sent to another machine, acting as a client.
 ///
-/// Every release answers such a request.
+/// A machine answers such a request even if it does not accept this peer as a member.
 struct StateQuery: Hashable, Sendable {
     fileprivate let sequence: UInt64
     let sendTime: Instant

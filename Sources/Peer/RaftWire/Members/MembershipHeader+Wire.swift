@@ -5,7 +5,7 @@ extension FieldReader {
     /// Reads the sender's membership header, which identifies its disk, its cluster and the version
     /// of its membership record.
     ///
-    /// Returns `nil` if the sender runs an earlier release that sends no such header.
+    /// Returns `nil` if the sender has no disk id, or if a long reply had no room for the header.
     func membershipHeader() throws(WireError) -> MembershipHeader? {
         guard let disk: UInt64 = try numberIfPresent("disk") else { return nil }
         var header = MembershipHeader(disk: disk, clusterID: try numberIfPresent("history"))

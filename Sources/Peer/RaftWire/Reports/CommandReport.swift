@@ -57,8 +57,6 @@ package struct CommandReport: Hashable, Sendable {
     package var state: State
 
     /// Whether the peer starts no program, and only holds floating addresses while it leads.
-    ///
-    /// It is false in the reports of releases before 0.9.0.
     package var isAddressOnly = false
 
     /// The state of the health check, if only the address moves and this peer runs a check.
@@ -67,7 +65,7 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the service works on this peer, and whether the peer could take it over.
     package var health: ServiceHealth { reportedHealth ?? ServiceHealth(derivedFrom: self) }
 
-    /// The health as the peer sent it, or `nil` from an earlier release or in a shortened reply.
+    /// The health as the peer sent it, or `nil` in a shortened reply.
     package var reportedHealth: ServiceHealth?
 
     /// The name of the service's systemd unit, such as `nginx`.
@@ -77,8 +75,7 @@ package struct CommandReport: Hashable, Sendable {
 
     /// The state of a service that was started in advance with `--standby`.
     ///
-    /// It is `nil` if the peer runs without `--standby`, is a witness that never leads, or runs an
-    /// earlier release.
+    /// It is `nil` if the peer runs without `--standby`, or is a witness that never leads.
     package var standby: StandbyState?
 
     /// The process id of the service's command.

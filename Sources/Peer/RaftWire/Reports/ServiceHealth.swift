@@ -48,8 +48,8 @@ package struct ServiceHealth: Hashable, Sendable {
 
     /// How long ago the proven run was last seen to work, sent in whole milliseconds.
     ///
-    /// It is `nil` if the run counts as working right now: without a health check, while a pause has
-    /// turned the check off, and in a report of release 0.9.3 or earlier.
+    /// It is `nil` if the run counts as working right now: without a health check, or while a pause
+    /// has turned the check off.
     package var timeSinceSeenWorking: Duration?
 
     /// The last failure on this peer, or `nil` if there was none or a later run has disproved it.

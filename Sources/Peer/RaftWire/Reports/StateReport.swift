@@ -7,9 +7,8 @@ package import Raft
 /// (``command``) and the key-value store (``store``). Clients collect the reports of all peers to
 /// find the leader and to judge the cluster's health.
 ///
-/// Most fields are optional on the wire, so that peers and clients of different releases can work
-/// together. The report must also fit into one datagram that is no longer than the query. If it
-/// does not, the peer leaves fields out and sets ``isShortened``.
+/// Most fields are optional on the wire, because the report must fit into one datagram that is no
+/// longer than the query. If it does not, the peer leaves fields out and sets ``isShortened``.
 package struct StateReport: Hashable, Sendable {
     /// The Raft role of a peer, as it is reported to clients.
     package enum Role: String, Hashable, Sendable, CaseIterable {
@@ -44,7 +43,7 @@ package struct StateReport: Hashable, Sendable {
     /// minimum election timeout.
     ///
     /// Without a majority no later term begins, so the follower may name that leader for ever. The
-    /// value is false if the peer runs an earlier release, or if the reply had no room for it.
+    /// value is false if the reply had no room for it.
     package var hasLostLeader = false
 
     /// The peer's vote: "CandidateId that received vote in current term (or null if none)" (Figure
@@ -61,7 +60,7 @@ package struct StateReport: Hashable, Sendable {
     /// The entry that a candidate needs for this peer's vote, if the peer has lost that entry.
     ///
     /// Such a peer cannot stand for election itself. The value is reported only while the peer has
-    /// no leader to restore its log, and not by earlier releases.
+    /// no leader to restore its log.
     package var lostEntry: LogPosition?
 
     /// The reason for the most recent change of leader, or `nil` if the peer does not know.
@@ -92,7 +91,7 @@ package struct StateReport: Hashable, Sendable {
     /// milliseconds.
     ///
     /// This is for display only, because every heartbeat resets the timer. It is `nil` if the peer
-    /// is the leader or runs an earlier release.
+    /// is the leader.
     package var electionTimer: Duration?
 
     /// Whether the peer can be relied on to vote in the next election.
@@ -104,7 +103,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// The peers that must reply before the reporting peer may vote.
     ///
-    /// The list is empty if the peer may already vote, or runs an earlier release.
+    /// The list is empty if the peer may already vote.
     package var awaitedPeers: [NodeID] = []
 
     /// The peers whose ports the reporting peer found closed within the last few seconds.
@@ -194,7 +193,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// The digest of the peer's cluster file.
     ///
-    /// It is `nil` if the peer runs an earlier release that sends none.
+    /// It is `nil` if the peer sends none, as one that was written by hand may do.
     package var configuration: ConfigurationDigest?
 
     /// The id of the key that the peer signs its datagrams with.
@@ -219,7 +218,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// A problem with the peer's data files.
     ///
-    /// It is `nil` if there is none, or if the peer runs an earlier release.
+    /// It is `nil` if there is none.
     package var diskFault: DiskFault?
 
     /// The most serious problem with the application's state machine, for a peer that is embedded
@@ -230,22 +229,22 @@ package struct StateReport: Hashable, Sendable {
 
     /// The peer's progress in catching up with the leader's log.
     ///
-    /// It is `nil` if the peer is not catching up, or runs an earlier release.
+    /// It is `nil` if the peer is not catching up.
     package var catchUp: CatchUpProgress?
 
     /// The peer's priority in elections.
     ///
-    /// It is `nil` if no peer has a configured priority, or if the peer runs an earlier release.
+    /// It is `nil` if no peer has a configured priority.
     package var priority: Int?
 
     /// The next failback, if this peer knows when it is due.
     ///
-    /// It is also `nil` if the peer runs an earlier release, or if the reply had no room for it.
+    /// It is also `nil` if the reply had no room for it.
     package var failback: ExpectedFailback?
 
     /// The release of the peer's program.
     ///
-    /// It is `nil` if the peer runs release 0.1.0, or if the reply had no room for it.
+    /// It is `nil` for a library's peer, or if the reply had no room for it.
     package var version: String?
 
     /// The state of the user's service on this peer.
@@ -255,7 +254,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// A digest of the service's options, as the peer was started with them.
     ///
-    /// It is `nil` if the peer is a witness, was set up by hand, or runs an earlier release.
+    /// It is `nil` if the peer is a witness, or was set up by hand.
     package var serviceDigest: String?
 
     /// Whether the peer's `--on-change` hook failed the last time that it ran.
@@ -275,7 +274,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// Whether the peer names a leader in which it no longer believes.
     ///
-    /// A peer of an earlier release only reports that its leader is silent.
+    /// A long reply drops ``hasLostLeader`` first, and then only reports that the leader is silent.
     package var hasGivenUpOnLeader: Bool {
         hasLostLeader || silentMembers.contains { $0 == leader }
     }

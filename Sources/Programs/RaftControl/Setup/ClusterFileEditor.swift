@@ -26,14 +26,13 @@ struct ClusterFileEditor {
     /// The JSON key that lists the removed peers, so that their ids are not given to other
     /// machines.
     ///
-    /// The leading underscore is for compatibility with `raftd` 0.3.0. That release treats such a
-    /// key as a comment, so it accepts and preserves the key.
+    /// The leading underscore makes `raftd` treat the key as a comment. Installed files have the
+    /// key under this name, and `raftd` would refuse another one.
     fileprivate static let formerPeersKey = "_former"
 
     /// The JSON key that stores a peer's original priority when `--prefer` changes it.
     ///
-    /// The leading underscore makes `raftd` 0.3.0 treat the key as a comment instead of rejecting
-    /// it.
+    /// The leading underscore makes `raftd` treat the key as a comment instead of rejecting it.
     private static let originalPriorityKey = "_priority"
 
     init(_ text: String) { json = (try? JSONParser.parseValue(text.systemBytes)) ?? .null }

@@ -158,7 +158,8 @@ extension LeaderCommand {
     ///
     /// Suppose that the service fails on peers 2 and 3. Peer 2 gets a second turn, and hands over
     /// to peer 1 after 200 ms, before the service could fail again. If peer 2 then reported that it
-    /// is idle, scripts and older clients would count it as a working successor.
+    /// is idle, a script that reads `raftctl state --json` would count it as a working
+    /// successor.
     private mutating func enterPhaseAfterStop(at now: Instant) {
         if let failureTime = run?.previousFailureTime {
             enterPhase(.backingOff, at: failureTime)

@@ -154,7 +154,7 @@ extension LeaderCommand {
     /// Adds the state of the standby to a report for clients.
     ///
     /// A standby (a service that runs without a lease) is reported as `idle`, with its details in a
-    /// separate field. Older releases of `raftctl` have no better state for it, and it must not
+    /// separate field. `raftctl state --json` documents no better state for it, and it must not
     /// trigger alerts about the service.
     func addStandbyStatus<Machine>(
         to report: inout CommandReport, on peer: RaftServer<Machine>, at now: Instant

@@ -277,8 +277,8 @@ extension StateReport {
     /// Whether the report proves that the peer has no service configured.
     ///
     /// A missing `command` is not enough, because a peer drops fields when its reply is too long.
-    /// Such a reply normally has `isShortened` set. Release 0.3.0 lacks that flag, but always drops
-    /// `version` before `command`. So `version` must be present too.
+    /// Such a reply has `isShortened` set. A library's peer never has a `command`, and
+    /// may have no work at all. It sends no `version`, so that must be present too.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsHealthCheck: Bool { command?.health.blocker == .check }

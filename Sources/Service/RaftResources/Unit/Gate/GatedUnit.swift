@@ -41,8 +41,8 @@ package struct GatedUnit: Hashable, Sendable {
 
     /// Whether the installed gate has the wrong privileges, and should be replaced with ``dropIn``.
     ///
-    /// The gate's `ExecCondition=` commands should run as root only if they need to. Earlier
-    /// releases always ran them as root.
+    /// The gate's `ExecCondition=` commands should run as root only if they need to. That can
+    /// change after `raftctl init`, if somebody edits the unit's sandbox.
     package var hasOutdatedGate: Bool {
         guard settings.hasGate(gate) else { return false }
         let needsRootPrefix = reasonForRoot != nil

@@ -64,7 +64,7 @@ package struct UnitGate: Hashable, Sendable {
     func path(of marker: UnitMarker) -> String {
         let name = unit.description.escapedForPath
         return switch marker {
-        // The drop-ins of earlier releases look for this name.
+        // Installed drop-ins look for this name, and an upgrade does not rewrite them.
         case .spared: "\(directory)/\(name).exited"
         case .outsideWork: "\(directory)/\(name).outside"
         case .unconfined: "\(directory)/\(name).unconfined"
@@ -96,8 +96,8 @@ package struct UnitGate: Hashable, Sendable {
     ///
     /// - `ConditionPathExists=` keeps a follower from running the unit's `ExecStopPost=`. It is not
     ///   enough on its own, because systemd skips it at a restart.
-    /// - The first `ExecCondition=` runs `test`. Earlier releases recognize the gate by this
-    ///   command.
+    /// - The first `ExecCondition=` runs `test`. `raftd` recognizes the gate by this command, and
+    ///   a gate that was installed long ago has no other.
     /// - The second `ExecCondition=` also works for a unit that treats exit status 1 as a success.
     func dropInText(asRoot: Bool) -> String {
         let prefix = asRoot ? "+" : ""

@@ -1,7 +1,7 @@
 internal import Raft
 
 extension ServiceHealth {
-    /// Derives the health of a peer whose release does not report it.
+    /// Derives the health from the other fields, for a reply that was shortened and has lost it.
     init(derivedFrom report: CommandReport) {
         self.init()
         blocker = Blocker(derivedFrom: report)
@@ -10,7 +10,7 @@ extension ServiceHealth {
         let hasExited = report.state == .backingOff && (report.exits > 0 || report.failedCheck)
         if hasExited || report.failing == .run { failure = .init(.run) }
 
-        // These peers count neither a failed start nor the check of `--check-on all` as an exit.
+        // Neither a failed start nor the check of `--check-on all` counts as an exit.
         let failsCheck = report.state == .failingCheck && report.failing == .check
         failedRuns = report.exits + (failsCheck || report.state == .cannotStart ? 1 : 0)
 
