@@ -170,6 +170,19 @@ struct StateMachineTests {
         #expect(leader.server.node.log == Log(after: snapshot.last))
     }
 
+    @Test("an applier counts the bytes since the last snapshot was begun, and keeps its position")
+    func bytesSinceSnapshot() throws {
+        var applier = try #require(Applier(CommandRecorder()))
+        let first = LogEntry(term: Term(1), index: LogIndex(1), command: [0, 1, 2, 3])
+        let second = LogEntry(term: Term(1), index: LogIndex(2), command: [0, 4])
+        _ = applier.apply(first)
+        #expect(applier.bytes == first.bytes)
+        applier.noteSnapshot()
+        #expect(applier.bytes == 0 && applier.lastApplied == first.position)
+        _ = applier.apply(second)
+        #expect(applier.bytes == second.bytes)
+    }
+
     @Test("a dead leader's partial command is discarded in the next term")
     func deadLeader() throws {
         var applier = try #require(Applier(CommandRecorder()))
