@@ -21,6 +21,9 @@ sys.path.insert(0, str(HERE / "../System/Operating"))
 from hosts import Host, Manual, run_steps
 from systemd import check, wait
 
+# The sample of the last release, whose invitations must still be accepted.
+LAST_RELEASE = "7dfccc26"
+
 INIT = "raftctl init web db1 db2 db3 --unit app --floating-ip 10.0.1.99/24 --check-command true"
 DATA = "/var/lib/raft/web"
 UNIT = "/etc/systemd/system/app.service"
@@ -157,8 +160,9 @@ def its_remembered_addresses_replace_the_name_server(site):
         host.configure_names()
 
 
-def its_invitation_is_accepted(site):
-    join(site.hosts[2], site.sample()["invitation"])
+def a_third_machine_joins(site):
+    is_last_release = site.path.parent.name == LAST_RELEASE
+    join(site.hosts[2], site.sample()["invitation"] if is_last_release else site.invitation())
     site.hosts[2].type("raftctl wait --ready")
 
 
@@ -233,7 +237,7 @@ def it_shrinks_and_is_undone(site):
 
 
 STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store, its_history_is_kept,
-         its_remembered_addresses_replace_the_name_server, its_invitation_is_accepted,
+         its_remembered_addresses_replace_the_name_server, a_third_machine_joins,
          its_unit_and_address_move, its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
          a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]

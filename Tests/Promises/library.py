@@ -4,7 +4,7 @@
 usage: library.py RAFTCTL [DIR]
        library.py --build DIR    (only builds the programs, for a later run)
 
-The programs are the examples of Raft.md and RaftPeer.md, and those that were written against earlier releases.
+The programs are the examples of Raft.md and RaftPeer.md, and one that was written against the last release.
 Their package depends on the last commit of this one by its git URL. It also depends on a package whose targets
 have common names, and uses Observation.
 """
@@ -47,7 +47,7 @@ let package = Package(
         + {earlier}.map {{ program($0, .swiftLanguageMode(.v5)) }})
 """
 
-# The source of each program that was written against an earlier release.
+# The source of the program that was written against the last release, by its name.
 EARLIER = {f"release_{os.path.basename(os.path.dirname(path))}": path
            for path in sorted(glob.glob(f"{HERE}/*/program.swift"))}
 

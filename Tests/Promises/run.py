@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Checks the promises of earlier releases: everything that they wrote and understood must still work.
+"""Checks that the data of every release still opens, and that what the last release understood still works.
 
 usage: run.py PROGRAMS              test the programs of this folder with all samples
        run.py --record NAME PROGRAMS  record the sample of a release with its own programs
 
-A sample is a folder beside this script: a data directory, command lines with their exit statuses and
-output, the flags in its help, and a conversation of datagrams. Samples are recorded once and never edited.
+A sample is a folder beside this script, with a data directory and what that directory holds. The sample of the last
+release also has command lines with their exit statuses and output, the flags in its help, and a conversation of
+datagrams.
 A sample's program.swift uses the libraries, so library.py tests it.
 """
 
@@ -28,9 +29,6 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 # The exit status for an invalid command line. It is no promise: a later release may understand the
 # line.
 USAGE = 64
-
-# The size of a file `identity` without a record.
-HEADER_BYTES = 96
 
 # Command lines that people and scripts type; {dir} is a folder of the test, {config} its
 # cluster.json.
@@ -86,9 +84,9 @@ raftd --config {config} --id 9 --on-change= -- true
 raftd --config {config} --id 9 --check-command true --check-on leader --check-interval 1s --check-timeout 2s \
 --check-failures 2 --check-grace 1m --cleanup true --stop-signal SIGINT --stop-main-first -- true
 raftd --config {config} --id x
-raftsim --seed 1 --peers 3 --seconds 0.1 --no-bytes --without hand-over --svg {dir}/run.svg
+raftsim --seed 1 --peers 3 --seconds 0.1 --without transfer --svg {dir}/run.svg
 raftsim --seeds 0..<2 --peers 3 --seconds 0.1 --jobs 2
-raftsim explore --peers 2 --terms 1 --hand-over --seconds 60
+raftsim explore --peers 2 --terms 1 --transfers --seconds 60
 raftsim
 """.splitlines()
 
@@ -124,7 +122,7 @@ class Stage(Cluster):
         super().__init__(f"{programs}/raftd", f"{programs}/raftctl", "demo",
                          addresses={id: f"127.0.0.1:{port}" for id, port in enumerate(self.ports, 1)})
         self.programs, self.config, self.data = programs, self.path("cluster.json"), self.path("data-1")
-        # The fields with which peer 2 shows its record; empty if it plays a release that has none.
+        # The fields with which peer 2 shows its record.
         self.standing = {}
         if data:
             shutil.copytree(data, self.data)
@@ -179,9 +177,7 @@ class Stage(Cluster):
         raise AssertionError(f"no reply to {request}")
 
     def send_record(self):
-        """If the peer has a record, which names only itself, peer 2 sends it a later one with all peers."""
-        if os.path.getsize(f"{self.data}/identity") == HEADER_BYTES:
-            return
+        """The peer's record names only itself, so peer 2 sends it a later one with all peers."""
         own = self.ask(90, "GetMembers", {})
         members = [{"id": id, "disk": own["disk"] if id == 1 else id, "address": address, "priority": 1, "part": "voter"}
                    for id, address in self.addresses.items()]
@@ -207,7 +203,7 @@ def conversation(stage, messages):
 
 
 def wait_until_it_votes(stage):
-    """A directory of an earlier release has no span of its promises, so the peer waits for the longest."""
+    """After its start, a peer first waits for the end of any promise that it may have made."""
     for number in range(100, 300):
         if stage.ask(number, *MESSAGES[0])["voteGranted"]:
             return
@@ -282,7 +278,7 @@ def flags_of_usages(stage):
 
 def offers_its_flags(programs, name):
     """Covers the flags of commands such as `init`, which cannot run here because they change the machine."""
-    for line, flags in sample(name).get("flags", {}).items():
+    for line, flags in sample(name)["flags"].items():
         program, *arguments = line.split()
         if os.path.exists(f"{programs}/{program}"):
             found = flags_in(subprocess.check_output([f"{programs}/{program}", *arguments], text=True))
@@ -357,8 +353,10 @@ def main():
     if sys.argv[1] == "--record":
         return record(sys.argv[2], os.path.abspath(sys.argv[3]))
     for name in sorted(one for one in os.listdir(HERE) if os.path.isdir(f"{HERE}/{one}/data")):
-        for test in (reads_its_data, keeps_its_store, keeps_its_pause, offers_its_flags, understands_its_commands,
-                     answers_its_datagrams):
+        tests = [reads_its_data, keeps_its_store, keeps_its_pause]
+        if "commands" in sample(name):
+            tests += [offers_its_flags, understands_its_commands, answers_its_datagrams]
+        for test in tests:
             test(os.path.abspath(sys.argv[1]), name)
             print(f"{name}: {test.__name__.replace('_', ' ')}")
     return 0
