@@ -143,7 +143,8 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         linesLost (warning)
           Lines of this output were dropped. Fields: lines.
         listening (info)
-          The peer has started. Fields: address, peers, term, version.
+          The peer has started, with this saved state.
+          Fields: address, peers, term, votedFor, lastLogIndex, lastLogTerm, version.
         logDamaged (error)
           The Raft log is damaged. The peer does not vote until it is replaced. Fields: detail.
         logReplaced (warning)
@@ -168,6 +169,10 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           The name of another peer has been resolved. Fields: other, address, hosts.
         nameUnknown (warning)
           The name of another peer does not resolve yet. Fields: other, address, detail.
+        networkCut (info)
+          After run-cluster.sh cut, the datagrams to and from these peers are lost. Fields: others.
+        networkHealed (info)
+          That cut has ended.
         otherCluster (warning)
           Another peer has a different cluster name. Fields: other.
         otherConfiguration (error)
@@ -201,6 +206,9 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           Another peer is ignored, because it does not sign. Fields: other.
         portChanged (warning)
           Another peer sends from an unexpected port, as behind a NAT. Fields: other, source.
+        preVoteFailed (info)
+          Too few peers would vote for this one, so it does not raise its term. It says so once.
+          Fields: term, votes, peers.
         preVoteRefused (debug)
           The peer refuses a pre-vote. Fields: term, other, reason.
         preVoteStarted (debug)

@@ -40,7 +40,8 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
         case .alreadyVoted(let peer): "it voted for peer \(peer)"
         case .logBehind(let position): "its own log is more up to date (\(position))"
         case .leaderIsAlive(let leader):
-            leader.map { "leader \($0) was heard just now" } ?? "it has only just started"
+            leader.map { "leader \($0) was heard just now" }
+                ?? "the voter has only just started, and a leader may still rely on it"
         case .noVotingRights: "it has no right to vote in that term"
         }
     }

@@ -40,6 +40,34 @@ struct HealthTests {
         #expect(rig.messages(of: "peerSilent").count == 1)
     }
 
+    @Test("a peer without a majority says why its term does not climb, once for each lost leader")
+    func noMajority() {
+        var rig = Rig()
+        for outages in 1...2 {
+            rig.heartbeat(from: 2)
+            rig.run(for: .seconds(2))
+            #expect(rig.messages(of: "preVoteFailed").count == outages)
+            rig.run(for: .seconds(20))
+            #expect(rig.messages(of: "preVoteFailed").count == outages)
+        }
+        #expect(
+            rig.messages(of: "preVoteFailed").first
+                == "its election timeout has expired, but it stays in term 5: its pre-vote got 1 "
+                + "of 3 votes, and it raises its term only when a majority would elect it; it "
+                + "keeps asking")
+    }
+
+    @Test("a leader that hears no majority says that it could not renew its lease")
+    func lostLease() {
+        var rig = Rig()
+        rig.lead()
+        rig.leadOn(for: .seconds(1), [2, 3])
+        #expect(rig.messages(of: "preVoteFailed").isEmpty)
+        rig.run(for: .seconds(2))
+        #expect(
+            rig.messages(of: "leadershipLost").map { $0.hasSuffix("renew its lease") } == [true])
+    }
+
     @Test("the lack of a leader is logged every ten seconds, with the number of responding peers")
     func leaderless() {
         var rig = Rig()
@@ -159,8 +187,14 @@ struct HealthTests {
         #expect(
             rig.log.map(\.message) == [
                 "made a new data directory",
-                "listens at 10.0.0.1:7001, one of 3 peers of cluster demo; saved state is at term 4",
+                "listens at 10.0.0.1:7001, one of 3 peers of cluster demo; saved state is at term 4, "
+                    + "with no vote and an empty log",
             ])
+        var voter = Rig(
+            restoring: DurableState(term: Term(4), vote: NodeID(2), votingRights: .unlimited))
+        voter.take(.started(StartupInfo(at: Rig.endpoint(1))))
+        #expect(voter.log[0].message.hasSuffix("term 4, with a vote for peer 2 and an empty log"))
+        #expect(voter.log[0].fields.contains(.number("votedFor", 2)))
         var empty = Rig(restoring: .empty)
         empty.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(empty.log[0].message.hasSuffix("; data directory is empty"))
@@ -172,7 +206,7 @@ struct HealthTests {
         settings.version = "1.2.3"
         var rig = Rig(settings)
         rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
-        #expect(rig.log[0].message.hasSuffix("; saved state is at term 4; version 1.2.3"))
+        #expect(rig.log[0].message.hasSuffix(" and an empty log; version 1.2.3"))
         #expect(rig.log[0].fields.contains(.text("version", "1.2.3")))
         #expect(rig.server.state(at: rig.now).version == "1.2.3")
         #expect(rig.metric("raft_build_info", #",version="1.2.3""#) == "1")

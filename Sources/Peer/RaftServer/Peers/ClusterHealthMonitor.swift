@@ -6,6 +6,7 @@ struct ClusterHealthMonitor: Hashable, Sendable {
     private var silentFollowers: [NodeID] = []
     private var leadershipStartTime: Instant?
     private var leaderlessPeriod: LeaderlessPeriod?
+    private var preVotes: PreVotes?
     /// When a contradiction was last logged for each peer.
     ///
     /// A peer contradicts this one if it claims to be a second leader of the term, or sends entries
@@ -28,6 +29,15 @@ struct ClusterHealthMonitor: Hashable, Sendable {
     private struct LeaderlessPeriod: Hashable, Sendable {
         let since: Instant
         var nextReminderTime: Instant
+    }
+
+    /// The pre-votes that this peer has held in one term, since it last heard a leader.
+    private struct PreVotes: Hashable, Sendable {
+        let term: Term
+        let since: Instant
+        /// The best result, because each new pre-vote begins with only the peer's own vote.
+        var mostVotes = 0
+        var isLogged = false
     }
 
     var deadline: Instant? { leaderlessPeriod?.nextReminderTime }
@@ -54,11 +64,28 @@ struct ClusterHealthMonitor: Hashable, Sendable {
         updateSilentFollowers(of: node, peers, silenceTimeout, &step)
         let isDue = deadline.map { step.now >= $0 } ?? false
         updateLeaderlessPeriod(node, peers, silenceTimeout, &step)
+        logIfPreVotesFail(node, &step)
         if node.durable.term == .last, !hasLoggedLastTerm {
             hasLoggedLastTerm = true
             step.log(.termsExhausted)
         }
         return isDue && leaderlessPeriod != nil
+    }
+
+    /// Logs once that this peer has found no majority for a whole election timeout.
+    ///
+    /// That needs no deadline, because the peer wakes up to repeat its requests.
+    private mutating func logIfPreVotesFail(_ node: RaftNode, _ step: inout ServerStep) {
+        if leaderlessPeriod == nil || preVotes?.term != node.durable.term { preVotes = nil }
+        guard leaderlessPeriod != nil, let votes = node.grantedPreVoteCount else { return }
+        var current = preVotes ?? PreVotes(term: node.durable.term, since: step.now)
+        current.mostVotes = max(current.mostVotes, votes)
+        let isOverdue = step.now - current.since >= node.timing.electionTimeout.upperBound
+        if isOverdue, current.mostVotes < node.membership.quorum, !current.isLogged {
+            current.isLogged = true
+            step.log(.preVoteFailed(node, votes: current.mostVotes))
+        }
+        preVotes = current
     }
 
     private mutating func updateSilentFollowers(

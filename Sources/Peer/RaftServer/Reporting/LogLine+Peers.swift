@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 extension RaftNode {
     /// Why this peer does not start elections, and what the operator can do about it.
@@ -160,6 +160,30 @@ extension LogLine {
                 .number("peers", UInt64(peers)),
             ],
             "there has been no leader for \(duration.milliseconds / 1_000) s: \(outcome)")
+    }
+
+    /// Explains why the term does not climb, although the peer's election timeouts expire.
+    static func preVoteFailed(_ node: RaftNode, votes: Int) -> LogLine {
+        let peers = node.membership.members.count
+        return LogLine(
+            .info, "preVoteFailed",
+            [
+                .term(node.durable.term), .number("votes", UInt64(votes)),
+                .number("peers", UInt64(peers)),
+            ],
+            "its election timeout has expired, but it stays in term \(node.durable.term): its "
+                + "pre-vote got \(votes) of \(peers) votes, and it raises its term only when a "
+                + "majority would elect it; it keeps asking")
+    }
+
+    package static func networkCut(from peers: [NodeID]) -> LogLine {
+        LogLine(
+            .info, "networkCut", [.text("others", peers.commaSeparated)],
+            "run-cluster.sh cuts the network: all datagrams to and from \(peers.asPeers) are lost")
+    }
+
+    package static var networkHealed: LogLine {
+        LogLine(.info, "networkHealed", [], "run-cluster.sh heals the network")
     }
 
     static var termsExhausted: LogLine {

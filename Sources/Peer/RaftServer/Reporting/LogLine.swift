@@ -49,6 +49,7 @@ package struct LogLine: Hashable, Sendable {
             case .leadershipLost(let term, .lostQuorum) where isReconfiguration:
                 "no longer leads term \(term): "
                     + (node.abstention?.description ?? "the members have changed")
+            case .leadershipLost(_, .lostQuorum): "\(observation) to renew its lease"
             case .voteRefused, .preVoteRefused:
                 node.abstention.map { "\(observation); it abstains, because \($0)" }
             default: nil
@@ -101,19 +102,29 @@ extension LogLine {
     }
 
     static func startedListening(
-        _ startup: StartupInfo, _ settings: ServerSettings, saved: DurableState
+        _ startup: StartupInfo, _ settings: ServerSettings, saved: DurableState,
+        _ lastLog: LogPosition
     ) -> LogLine {
+        let vote = saved.vote.map { "a vote for peer \($0)" } ?? "no vote"
+        let log =
+            lastLog.index == .zero
+            ? "an empty log" : "a log up to entry \(lastLog.index) of term \(lastLog.term)"
         let savedState =
-            saved.isEmpty ? "data directory is empty" : "saved state is at term \(saved.term)"
+            saved.isEmpty
+            ? "data directory is empty"
+            : "saved state is at term \(saved.term), with \(vote) and \(log)"
         let peers = settings.peers.count
         let addresses = ([startup.endpoint] + startup.otherEndpoints).map(\.description)
         let position = peers == 1 ? "the only peer" : "one of \(peers) peers"
+        let fields: [LogField?] = [
+            .text("address", "\(startup.endpoint)"), .number("peers", UInt64(peers)),
+            .term(saved.term), saved.vote.map { .number("votedFor", $0.number) },
+            .number("lastLogIndex", lastLog.index.number),
+            .number("lastLogTerm", lastLog.term.number),
+            settings.version.map { .text("version", $0) },
+        ]
         return LogLine(
-            .info, "listening",
-            [
-                .text("address", "\(startup.endpoint)"), .number("peers", UInt64(peers)),
-                .term(saved.term),
-            ] + (settings.version.map { [.text("version", $0)] } ?? []),
+            .info, "listening", fields.compactMap(\.self),
             "listens at \(addresses.joined(separator: " and ")), \(position) of "
                 + "cluster \(settings.cluster); \(savedState)"
                 + (settings.version.map { "; version \($0)" } ?? ""))
@@ -276,7 +287,8 @@ extension Observation {
         let reason = LeaseRelease.explanation
         return switch self {
         case .leadershipLost(let term, .lostQuorum):
-            "no longer leads term \(term): gave way, because it could not reach a majority in time"
+            "no longer leads term \(term): gave way, because it could not reach a majority in time "
+                + "to renew its lease"
         case .leaderSuspected(let leader, .deposed):
             "stops following peer \(leader): it could not reach a majority in time, and gave way"
         case .leadershipWon(let term, let votes, let peers, .deposed):

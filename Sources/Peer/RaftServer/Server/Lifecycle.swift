@@ -66,7 +66,7 @@ extension RaftServer {
     mutating func handleStartup(_ startup: StartupInfo, _ step: inout ServerStep) {
         recordListenAddresses([startup.endpoint] + startup.otherEndpoints)
         step.log(startup.repairs.map { .dataDirectoryRepaired($0) })
-        step.log(.startedListening(startup, settings, saved: node.durable))
+        step.log(.startedListening(startup, settings, saved: node.durable, node.log.last))
         step.log(settings.logDamage.map { .logDamaged($0) })
         step.log(startup.warnings.map { .misconfigured($0) })
         // If the file has an odd number, the record is old or the members are already changing.

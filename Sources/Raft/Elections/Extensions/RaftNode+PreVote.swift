@@ -129,6 +129,9 @@ extension RaftNode {
     /// The peers that have refused this peer's current pre-vote.
     package var peersRefusingPreVote: [NodeID] { role.follower?.preVote?.refused.sorted() ?? [] }
 
+    /// How many peers, including this one, have granted its current pre-vote, if it holds one.
+    package var grantedPreVoteCount: Int? { role.follower?.preVote?.granted.count }
+
     /// Starts the election only after `delay`, in place of the next round of requests.
     private mutating func delayElectionIfPreVoteWon(by delay: Duration, _ step: inout Step) {
         guard let preVote = role.follower?.preVote, !preVote.isDelayed,
