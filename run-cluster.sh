@@ -47,6 +47,7 @@ source "$parts/configuration.sh"
 source "$parts/processes.sh"
 source "$parts/queries.sh"
 source "$parts/logs.sh"
+source "$parts/cut.sh"
 source "$parts/resize.sh"
 source "$parts/demo.sh"
 
@@ -84,6 +85,7 @@ start_cluster() {
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
+    rm -f "$cut_file"
     apply_cluster_file "$1"
     rm -f "$run_dir"/*.log "$run_dir"/*.pid "$run_dir"/*.frozen
     prepare_data
@@ -131,8 +133,8 @@ start_peers() {
             if ((${#service[@]} > 0)); then cd -- "$service_directory"; fi
             LC_ALL=$user_locale PATH=$bin:$PATH exec setsid "$bin/raftd" \
                 --config "$run_dir/cluster.json" --id "$id" --data-dir "$data/$id" \
-                --log-copy "$run_dir/all.log" ${key_file:+--key-file "$key_file"} \
-                ${service[0]+--} "${service[@]}"
+                --log-copy "$run_dir/all.log" --cut-file "$cut_file" \
+                ${key_file:+--key-file "$key_file"} ${service[0]+--} "${service[@]}"
         ) >>"$run_dir/$id.log" 2>&1 </dev/null 7>&- 9>&- &
         child[$id]=$!
         disown $!
@@ -154,6 +156,7 @@ status() {
     for id in $(frozen_ids); do
         print_line "${dim}Peer $id is frozen; $script thaw $id lets it continue.$reset" >&2
     done
+    if [[ -e $cut_file ]]; then print_line "$dim$(describe_cut)$reset" >&2; fi
     run_raftctl state
 }
 
@@ -304,7 +307,7 @@ reset_cluster() {
 stop_cluster() {
     mapfile -t stopped < <(running_ids)
     stop_peers "${stopped[@]}"
-    rm -f "$run_dir/running.json" "$run_dir"/*.pid "$run_dir"/*.frozen
+    rm -f "$run_dir/running.json" "$cut_file" "$run_dir"/*.pid "$run_dir"/*.frozen
 }
 
 # Stops everything that the script has started. It runs as the EXIT trap.

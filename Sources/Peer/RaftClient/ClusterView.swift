@@ -70,6 +70,9 @@ package struct ClusterView: Hashable, Sendable {
     /// can suggest its commands.
     package var script: String?
 
+    /// Whether ``script`` has cut the network between the peers.
+    package var isCutByScript = false
+
     /// How advice spells `raftctl` for a shell, which differs only for the cluster of ``script``.
     package var raftctlCommand = "raftctl"
 

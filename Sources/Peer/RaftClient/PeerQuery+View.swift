@@ -1,6 +1,7 @@
 package import Raft
 internal import RaftCommandLine
 package import RaftConfiguration
+internal import RaftPOSIX
 package import RaftWire
 
 extension PeerQuery {
@@ -31,6 +32,7 @@ extension PeerQuery {
             mayBootstrap: configuration.mayBootstrap, isPreempting: configuration.isPreempting,
             clientVersion: ProgramSyntax.version, fileName: configuration.fileName,
             selectingOptions: configuration.selectingOptions, script: configuration.script,
+            isCutByScript: configuration.scriptCutFile.map(FileUtilities.exists) ?? false,
             raftctlCommand: configuration.raftctlCommand)
     }
 

@@ -82,6 +82,9 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The path of `run-cluster.sh` if that script has started this cluster, for use in advice.
     package var script: String?
 
+    /// The path of the file that exists while ``script`` cuts the network between the peers.
+    package var scriptCutFile: String?
+
     /// How advice spells `raftctl` for a shell, which differs only for the cluster of ``script``.
     package var raftctlCommand = "raftctl"
 

@@ -40,6 +40,10 @@ extension Flag {
     static let logCopy = Flag(
         "--log-copy", .file, "for run-cluster.sh: also append the peer's log lines to this file",
         isHidden: true)
+    static let cutFile = Flag(
+        "--cut-file", .file,
+        "for run-cluster.sh: drop the datagrams that cross the cut which this file describes",
+        isHidden: true)
     static let check = Flag(
         "--check", .none,
         "check whether the peer could start, print the results, and start nothing. If you "
@@ -100,7 +104,7 @@ let syntax = ProgramSyntax(
         """,
     flags: [
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
-        .logFormat, .logCopy,
+        .logFormat, .logCopy, .cutFile,
     ] + ServiceOptions.flags + [.check, .beforeSetup, .reload, .json],
     trailingArguments: .init(
         "COMMAND ARG...",

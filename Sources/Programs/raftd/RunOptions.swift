@@ -106,6 +106,7 @@ struct RunOptions {
         options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound
         options.configurationPath = configurationPath
         options.logCopyPath = arguments.value(.logCopy)
+        options.cutFilePath = arguments.value(.cutFile)
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.defaultDataDirectory(for: configuration, id: id)
         addressBook = AddressBook(in: options.directory, for: service)

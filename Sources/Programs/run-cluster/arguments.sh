@@ -10,6 +10,9 @@ usage: $script [start] [N] [-- COMMAND...]
        $script kill ID...      kill -9 peers
        $script freeze ID...    suspend peers, as if they hung (SIGSTOP)
        $script thaw ID...      let frozen peers continue
+       $script cut ID...       lose all datagrams between these peers
+           and the others, until heal or the next cut
+       $script heal            end the cut
        $script restart ID...   stop peers if they run, and start them
        $script resize N        change the number of peers (3 to 5)
        $script pid ID          print the process id of a peer
@@ -18,8 +21,8 @@ usage: $script [start] [N] [-- COMMAND...]
        $script reset           stop all peers, and delete their data: terms,
            drains, pauses and the store
        $script demo [--page] [N] [-- COMMAND...]
-           kill three leaders and freeze a fourth, and show how each one is
-           replaced; --page shows it in a browser as well
+           kill three leaders, freeze a fourth and cut off a fifth, and show
+           how each one is replaced; --page shows it in a browser as well
        $script play [N] [--port PORT] [--listen ADDRESS]
            start another N peers (default 5) that you can break in a browser,
            and watch their votes and logs (default 127.0.0.1, port 7080)
@@ -127,19 +130,24 @@ main() {
         [[ ${operands[*]} =~ ^[3-5]?$ ]] || usage_error "play takes a number from 3 to 5"
         play "$operand"
         ;;
-    status | state | stop | reset)
+    status | state | heal | stop | reset)
         expect_no_operand
         allow_options
         case $command in
+        heal) heal ;;
         stop) stop ;;
         reset) reset_cluster ;;
         *) status ;;
         esac
         ;;
-    kill | freeze | thaw | restart)
+    kill | freeze | thaw | cut | restart)
         allow_options
         expect_ids
-        if [[ $command == kill ]]; then kill_peers "${operands[@]}"; else "$command" "${operands[@]}"; fi
+        case $command in
+        kill) kill_peers "${operands[@]}" ;;
+        cut) cut_network "${operands[@]}" ;;
+        *) "$command" "${operands[@]}" ;;
+        esac
         ;;
     pid)
         allow_options

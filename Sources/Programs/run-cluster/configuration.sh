@@ -6,6 +6,7 @@
 #   cluster-N.json         cluster.json as it was last applied, with exactly N peers
 #   running.json           a link to the cluster-N.json of the running cluster
 #   cluster.json           the link that the peers read; its path also identifies their processes
+#   cut                    the two sides of the network, while it is cut
 #   settings               everything else that is needed to restart a peer
 #
 # Only the commands start, demo, restart and resize read the checkout's cluster.json, so the other
@@ -51,6 +52,7 @@ apply_cluster_file() {
     ln -sfn "${answer#* }" "$run_dir/cluster.json"
     applied_checksum=$file_checksum
     load_running_peers
+    update_cut
 }
 
 save_settings() {

@@ -4,18 +4,22 @@
 # The process that serves the web page for `demo --page`.
 page_pid=''
 
-# Runs round `$1` of the demo. Sends the signal `$2`, which is KILL or STOP, to the leader at a
-# random moment between two heartbeats. Then reports the election, and brings the old leader back.
+# Runs round `$1` of the demo. Does `$2`, which is kill, freeze or cut, to the leader at a random
+# moment between two heartbeats. Then reports the election, and brings the old leader back.
 fail_over() {
-    local old pid action='kill -9' cause gap
-    if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
+    local old pid cause gap
+    local -A actions=([kill]='kill -9' [freeze]='freeze (kill -STOP)' [cut]='cut off')
     sleep "0.$((RANDOM % 900 + 100))"
     # The viewer may have moved the leadership since the last round.
     await_agreement
     old=$leader
     pid=$(pid_of "$old") || fail 1 "peer $old has exited unexpectedly; see $script logs"
-    print_line "${bold}$1.$reset $action peer $old, the leader of term $term (process $pid)"
-    kill "-$2" "$pid"
+    print_line "${bold}$1.$reset ${actions[$2]} peer $old, the leader of term $term (process $pid)"
+    case $2 in
+    kill) kill -KILL "$pid" ;;
+    freeze) kill -STOP "$pid" ;;
+    cut) save_cut "$old" ;;
+    esac
     await_leader --timeout 15s --term-after "$term" --not "$old" ||
         fail 1 "no new leader after 15 s; see $script logs"
     ask_raftctl election
@@ -24,7 +28,11 @@ fail_over() {
     print_line "   no leader for $green$gap$reset, then the others agree: peer $leader leads term $term"
     await_service
     if ((${#service[@]} > 0)); then print_line "   peer $leader has started the service$service_status_text"; fi
-    if [[ $2 == STOP ]]; then kill -CONT "$pid"; else start_peers "$old"; fi
+    case $2 in
+    kill) start_peers "$old" ;;
+    freeze) kill -CONT "$pid" ;;
+    cut) rm "$cut_file" ;;
+    esac
     await_agreement
     if [[ $leader == "$old" ]]; then
         print_line "   peer $old is back and leads again"
@@ -53,19 +61,19 @@ await_viewer() {
 }
 
 demo() {
-    local round=0 signal
+    local round=0 fault
     start_cluster "$1"
     print_line "Peer $leader leads term $term of a cluster of $size."
     if is_one_of --page "${options[@]}"; then
         serve_page
         await_viewer "kill the leader"
     fi
-    for signal in KILL KILL KILL STOP; do
+    for fault in kill kill kill freeze cut; do
         round=$((round + 1))
         if [[ -n $page_pid ]] && ((round > 1)); then sleep 3; fi
-        fail_over "$round" "$signal"
+        fail_over "$round" "$fault"
     done
-    print_line "${bold}Killed three leaders and froze one; the others elected a new one each time.$reset"
+    print_line "${bold}Killed three leaders and froze one, then cut one off; each time, the others elected a new one.$reset"
     ask_raftctl other-failover --config .run/running.json
     print_line "$answer"
     if [[ -n $page_pid ]]; then await_viewer "stop"; fi

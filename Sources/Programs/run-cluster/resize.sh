@@ -19,6 +19,8 @@ resize() {
     read -ra members <<<"$answer"
     require_majority "the present cluster" "${members[@]}"
     require_majority "the new cluster" "${ids[@]}"
+    [[ ! -e $cut_file ]] || can_resize_on_side rest || can_resize_on_side cut ||
+        fail 1 "neither side of the cut has all the peers that this change needs; first run $script heal"
     await_leader --timeout 5s ||
         fail 1 "only a leader can change the members, and there is none; $script status says why"
     for id in "${ids[@]}"; do
@@ -37,6 +39,25 @@ resize() {
     done
     stop_peers "${leaving[@]}"
     for id in "${leaving[@]}"; do print_line "Stopped peer $id, which is no longer a member."; done
+    update_cut
+}
+
+# Succeeds if the side `$1` of the cut has a running majority of the `members` and of the `ids`, and
+# all new peers.
+can_resize_on_side() {
+    local id side cut_off present=0 future=0
+    mapfile -t cut_off < <(ids_on_side cut)
+    for id in $(printf '%s\n' "${members[@]}" "${ids[@]}" | sort -u); do
+        if is_one_of "$id" "${cut_off[@]}"; then side='cut'; else side='rest'; fi
+        if ! is_one_of "$id" "${members[@]}"; then
+            [[ $side == "$1" ]] || return 1
+            future=$((future + 1))
+        elif [[ $side == "$1" ]] && ! has_exited "$id"; then
+            present=$((present + 1))
+            if is_one_of "$id" "${ids[@]}"; then future=$((future + 1)); fi
+        fi
+    done
+    ((2 * present > ${#members[@]} && 2 * future > ${#ids[@]}))
 }
 
 # Exits unless a majority of the given peers would run. `$1` says which cluster they form. A peer

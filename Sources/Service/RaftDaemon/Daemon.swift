@@ -165,6 +165,7 @@ package struct Daemon: ~Copyable {
                     configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
+        if let path = options.cutFilePath { host.peerIO.sockets.obeyCutFile(at: path, as: id) }
         host.reloadOutcomeFile = .ofThisUnit
         host.reloadOutcomeFile?.write(.init(readAt: .zero, isAccepted: true))
         host.historyWriter = HistoryWriter(in: options.directory)

@@ -68,6 +68,10 @@ package struct DaemonOptions: Sendable {
     /// timestamps cannot show that order, because a whole election may fit into one millisecond.
     package var logCopyPath: String?
 
+    /// The path of the file in which `run-cluster.sh cut` says which peers lose each other's
+    /// datagrams.
+    package var cutFilePath: String?
+
     /// The version of `raftd`, which the peer logs and reports to clients.
     ///
     /// If it is `nil`, no version is reported.

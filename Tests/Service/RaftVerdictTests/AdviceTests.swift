@@ -362,6 +362,10 @@ struct AdviceTests {
         }.gives("run ./run restart 1 3; if peer 2 is frozen, run ./run thaw 2", silent: [2])
         try advice(for: .unreachable, [peer3]) { $0.script = "./run" }
             .gives("if peer 3 is frozen, run ./run thaw 3", silent: [3])
+        try advice(for: .pathCut, [peer3, peer1]) {
+            $0.script = "./run"
+            $0.isCutByScript = true
+        }.gives("run ./run heal")
         try advice(for: .passedOverForRestart, [peer3]) { $0.script = "./run" }
             .gives("move it with raftctl transfer --to 3")
         for code in [Finding.Code.needsRestart, .otherTiming] {

@@ -64,6 +64,35 @@ extension RealProcesses {
             }
         }
 
+        @Test(
+            "a leader that is cut off is replaced within 5 s, and the healing causes no election",
+            arguments: [false, true])
+        func cut(fastFailover: Bool) throws {
+            let network = try ScriptNetwork(timing: fastFailover ? Timing() : .timeoutOnly)
+            let cluster = network.cluster
+            let first = try cluster.waitForLeader()
+            try network.cutOff(first.leader)
+            let second = try cluster.waitForLeader(
+                upTo: .seconds(5), among: cluster.others(than: first.leader), after: first.term)
+            let line = try cluster.waitForLogEvent("preVoteFailed", by: first.leader) {
+                $0.numberField("term") == first.term.number
+            }
+            #expect(line.numberField("votes") == 1)
+            network.heal()
+            #expect(try cluster.waitForLeader() == second)
+            try cluster.expectUnchanged(second, for: .seconds(1))
+        }
+
+        @Test("neither the last will nor the closed port of a dead leader is heard across a cut")
+        func killBehindCut() throws {
+            let network = try ScriptNetwork(timing: Timing())
+            let first = try network.cluster.waitForLeader()
+            try network.cutOff(first.leader)
+            try network.cluster[first.leader].kill()
+            let second = try network.cluster.waitForLeader(after: first.term)
+            #expect(try network.cluster.causeOfElection(of: second.leader) != .refused)
+        }
+
         @Test("a frozen leader is replaced, and becomes a follower when it resumes")
         func stop() throws {
             let cluster = try startedCluster(3)

@@ -68,7 +68,7 @@ def the_readme_and_the_manual_show_what_their_commands_print(clone):
     _, _, first_commands = samples.blocks(TOP / "README.md")[0]
     # The step core-tests runs the second command.
     clone.paste(first_commands.removesuffix("swift test\n"))
-    check_sections(clone, TOP / "README.md", "Kill the leader")
+    check_sections(clone, TOP / "README.md", "Kill the leader", "Lose its packets")
     check_sections(clone, samples.MANUAL / "Playground.md", "Watch a service move")
     check_sections(clone, TOP / "README.md", "Skip the timeout")
 
@@ -189,7 +189,7 @@ time.sleep(60)
 def the_demo_shows_the_service_move(clone):
     output = clone.paste("./run-cluster.sh demo -- sleep 1d")
     moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
-    check(len(moves) == 4, output)
+    check(len(moves) == 5 and "5. cut off peer" in output, output)
     check("election timeout" in output and "nobody timed out" not in output, f"the timeouts decide:\n{output}")
     check('delete "fastFailover": false' in output, output)
 

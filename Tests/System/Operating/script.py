@@ -413,6 +413,89 @@ def thaw_goes_on_after_a_peer_that_is_dead(checkout):
     check(not is_frozen(checkout.pid(2)), "the other peer continues")
 
 
+def await_leader(checkout, *options):
+    return int(checkout.raftctl("wait", "--timeout", "20s", *options).split()[0])
+
+
+def await_cut(checkout, side):
+    """Waits until the table of `raftctl state` has a leader for all peers but those of `side`."""
+    def without_leader():
+        return [int(peer) for peer in re.findall(r"(?m)^ *(\d) +\S+ +[a-z]+ +\d+ +- ", checkout.raftctl("state", status=None))]
+
+    wait(lambda: without_leader() == side, f"{side} is cut off", 30)
+
+
+def a_cut_moves_the_service_and_outlasts_a_restart_until_the_advice_heals_it(checkout):
+    checkout.script(3, "--", "sleep", "1d")
+    old = int(re.match(r"Peer (\d) is cut off", checkout.script("cut", "leader"))[1])
+    await_leader(checkout, "--not", old)
+    wait(lambda: re.search(rf"test runs on peer [^{old}]", checkout.raftctl("state", status=None)), "the service moves", 30)
+    checkout.script("restart", old)
+    advice = f"peer {old} is cut off from peers .*: run (.*heal)\n"
+    wait(lambda: re.search(advice, checkout.script("status", status=None)), "the peer is still cut off", 30)
+    status = checkout.script("status", status=None)
+    check(status.startswith(f"Peer {old} is cut off") and "firewall" not in status, status)
+    checkout.run("bash", "-c", re.search(advice, status)[1])
+    await_cut(checkout, [])
+    check(checkout.script("heal") == "Nothing is cut.\n", "a second heal succeeds")
+
+
+def a_cut_replaces_the_last_one_follows_a_resize_and_ends_with_a_stop(checkout):
+    checkout.write(fastFailover=False)
+    checkout.script(5)
+    check("leave at least one out" in checkout.script("cut", 1, 2, 3, 4, 5, status=64), "a cut has two sides")
+    checkout.script("cut", 1, 2)
+    await_cut(checkout, [1, 2])
+    wait(lambda: "pre-vote got 2 of 5 votes" in checkout.script("logs"), "the minority talks among itself", 30)
+    check(checkout.script("resize", 3, status=1).endswith(" heal\n"), "peers 1, 2 and 3 would have no leader")
+    checkout.script("cut", 5)
+    await_cut(checkout, [5])
+    check("The cut has ended" in checkout.script("resize", 3), "the peer that was cut off has left")
+    checkout.script("cut", 3)
+    await_cut(checkout, [3])
+    checkout.script("resize", 4)
+    await_cut(checkout, [3])
+    checkout.script("stop")
+    check(checkout.script("heal") == "Nothing is cut.\n", "stop has ended the cut")
+
+
+def the_peer_of_the_wire_protocol_votes_and_wins_but_cannot_be_cut(checkout):
+    def is_member():
+        logs = [checkout.script("logs", peer) for peer in (1, 2)]
+        return any(re.search("new disk for peer 3\n.*the members are", log, re.DOTALL) for log in logs)
+
+    def kill_raftd_leader():
+        """Returns the id of the dead peer. On a busy machine, peer 3 may have won too early."""
+        own.send_signal(signal.SIGSTOP if await_leader(checkout) == 3 else signal.SIGCONT)
+        leader = await_leader(checkout, "--not", 3)
+        own.send_signal(signal.SIGCONT)
+        checkout.script("kill", leader)
+        return leader
+
+    checkout.write(fastFailover=False)
+    checkout.script()
+    wait(lambda: checkout.script("logs").count("the members are") == 3, "the members are saved", 30)
+    checkout.script("kill", 3)
+    wait(lambda: len(checkout.processes()) == 4, "the guard of peer 3 frees the port", 30)
+    output = checkout.directory / "output"
+    command = [sys.executable, TOP / "Sources/Peer/RaftWire/RaftWire.docc/peer.py", "3"]
+    with output.open("w") as file, subprocess.Popen(command, cwd=checkout.directory, stdout=file) as own:
+        try:
+            wait(is_member, "the leader accepts the new disk", 30)
+            check("has not started the process" in checkout.script("cut", 3, status=1), "the script refuses")
+            for _ in range(5):
+                dead = kill_raftd_leader()
+                winner = await_leader(checkout, "--not", dead)
+                checkout.script("restart", dead)
+                if winner != 3:
+                    break
+            check(f"votes for peer {3 - dead} " in output.read_text(), "the last raftd has needed its vote")
+            checkout.raftctl("drain", dead, "--timeout", "10s")
+            check(await_leader(checkout, "--not", kill_raftd_leader()) == 3, "it wins")
+        finally:
+            own.kill()
+
+
 def a_copy_of_a_checkout_restarts_with_its_own_data(checkout):
     checkout.script()
     checkout.raftctl("put", "colour", "blue", "--timeout", "10s")
@@ -644,7 +727,7 @@ def another_user_changes_nothing_and_is_told_why(checkout):
     checkout.run(*script, "stop")
     checkout.script()
     files, first = sorted(os.listdir(checkout.directory / ".run")), checkout.pid(1)
-    for command in ("stop", "reset", "kill 1", "freeze 1", "thaw 1", "restart 1", "resize 4"):
+    for command in ("stop", "reset", "kill 1", "freeze 1", "thaw 1", "cut 1", "heal", "restart 1", "resize 4"):
         refusal = checkout.run(*script, *command.split(), status=77)
         check("belongs to root" in refusal and refusal.count("\n") == 1, refusal)
     check(sorted(os.listdir(checkout.directory / ".run")) == files and checkout.pid(1) == first, "all is as before")
@@ -773,7 +856,8 @@ def the_short_help_fits_one_screen_and_agrees_with_the_whole_help(checkout):
 def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
     for line, cause in (("demo 6 --page", "N is from 3 to 5"), ("--page demo 6", "N is from 3 to 5"),
                         ("5 --page", "start has no option --page"), ("freeze", "takes the ids of peers"),
-                        ("restart", "takes the ids of peers"), ("thaw 1 two", "takes the ids of peers"),
+                        ("restart", "takes the ids of peers"), ("cut", "takes the ids of peers"),
+                        ("heal 1", "takes no argument"), ("thaw 1 two", "takes the ids of peers"),
                         ("logs one -f", "takes the id of a peer"), ("stop -- true", "only start and demo"),
                         ("stpo", "there is no command stpo")):
         lines = checkout.script(*line.split(), status=64).splitlines()
@@ -828,6 +912,9 @@ def main():
                  logs_with_f_shows_a_peer_that_is_added,
                  the_demo_kills_the_leader_after_a_transfer_at_its_prompt,
                  thaw_goes_on_after_a_peer_that_is_dead,
+                 a_cut_moves_the_service_and_outlasts_a_restart_until_the_advice_heals_it,
+                 a_cut_replaces_the_last_one_follows_a_resize_and_ends_with_a_stop,
+                 the_peer_of_the_wire_protocol_votes_and_wins_but_cannot_be_cut,
                  a_copy_of_a_checkout_restarts_with_its_own_data,
                  the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
                  stop_elects_nobody_and_starts_nothing,

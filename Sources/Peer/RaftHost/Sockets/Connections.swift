@@ -168,7 +168,9 @@ struct Connections {
     /// Returns the next datagram or delivery failure on a connection, or `nil` if there is none.
     ///
     /// If the socket is broken, it is closed, and a listener socket takes over.
-    mutating func nextInput(from connection: Connection, _ ready: inout PollList) -> ServerInput? {
+    mutating func nextInput(
+        from connection: Connection, across cut: NetworkCut?, _ ready: inout PollList
+    ) -> ServerInput? {
         if connection.bufferedDatagrams.isEmpty, ready.isReady(connection.descriptor) {
             if let failure = connection.socket.nextFailure(&ready) { return failure }
             guard
@@ -182,7 +184,9 @@ struct Connections {
             connection.bufferedDatagrams = datagrams[...]
             // Before it bootstraps a cluster, a peer queries the other peers like a client. They
             // reply to any source address, so such a reply does not confirm the address.
-            if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
+            if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }),
+                cut?.separates(from: connection.address) != true
+            {
                 recordPeerResponse(on: connection)
             }
         }

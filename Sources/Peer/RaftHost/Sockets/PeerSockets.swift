@@ -1,5 +1,5 @@
 package import RaftPOSIX
-internal import Raft
+package import Raft
 internal import RaftServer
 internal import RaftWire
 
@@ -18,6 +18,8 @@ package struct PeerSockets: ~Copyable {
     private var connections: Connections
     private var pendingLogLines: [LogLine] = []
     private var roundRobinIndex = 0
+    /// The partition that `run-cluster.sh` may order, or `nil` for any other peer.
+    private var cut: NetworkCut?
 
     /// Takes over a bound socket, and opens additional listeners on the same port.
     ///
@@ -29,6 +31,11 @@ package struct PeerSockets: ~Copyable {
     package init(_ first: consuming UDPSocket, and others: [SocketAddress] = []) {
         listeners = Listeners(first, and: others)
         connections = Connections(from: listeners.addresses)
+    }
+
+    /// Drops whatever crosses the partition that the file at `path` describes, while it exists.
+    package mutating func obeyCutFile(at path: String, as id: NodeID) {
+        cut = NetworkCut(describedAt: path, for: id)
     }
 
     /// Starts listening on the given addresses, and keeps listening on earlier ones that the
@@ -146,6 +153,7 @@ package struct PeerSockets: ~Copyable {
     ///
     /// The result is `nil` if nothing is waiting.
     mutating func nextInput(_ ready: inout PollList) throws(HostFailure) -> ServerInput? {
+        if let line = cut?.reload() { pendingLogLines.append(line) }
         let count = listeners.all.count + connections.all.count
         for _ in 0..<count {
             roundRobinIndex = (roundRobinIndex + 1) % count
@@ -153,8 +161,9 @@ package struct PeerSockets: ~Copyable {
                 roundRobinIndex < listeners.all.count
                 ? try nextInput(from: listeners.all[roundRobinIndex], &ready)
                 : connections.nextInput(
-                    from: connections.all[roundRobinIndex - listeners.all.count], &ready)
-            if let input { return input }
+                    from: connections.all[roundRobinIndex - listeners.all.count], across: cut,
+                    &ready)
+            if let input, cut?.drops(input) != true { return input }
         }
         return nil
     }

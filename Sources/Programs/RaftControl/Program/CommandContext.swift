@@ -143,6 +143,7 @@ struct CommandContext {
         configuration.selectingOptions = selectingOptions
         if let cluster = DevelopmentCluster.using(configuration.fileName) {
             configuration.script = cluster.script
+            configuration.scriptCutFile = cluster.cutFile
             configuration.raftctlCommand = DevelopmentCluster.raftctlCommand
         }
         return configuration

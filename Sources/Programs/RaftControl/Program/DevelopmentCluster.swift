@@ -15,6 +15,7 @@ internal import RaftWire
 /// - `running.json` is a link to the configuration that the script last applied.
 /// - `cluster.json` is the link that the peers read. It points at the checkout's `cluster.json` if
 ///   the script did not have to change anything, and otherwise at a derived file.
+/// - `cut` exists while the script cuts the network between the peers.
 ///
 /// The script derives its files with the help of `ScriptCommands`.
 struct DevelopmentCluster {
@@ -81,6 +82,8 @@ struct DevelopmentCluster {
         return Environment.inherited["RAFT_COMMAND"]
             ?? "\(isExplicit ? "" : "./")\(checkoutPrefix)run-cluster.sh".shellQuoted
     }
+
+    var cutFile: String { "\(runDirectory)/cut" }
 
     /// The command that runs `raftctl` in the user's shell, where it is seldom in `PATH`.
     static var raftctlCommand: String {

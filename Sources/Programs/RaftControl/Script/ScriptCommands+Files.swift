@@ -15,6 +15,15 @@ extension Command {
         try $0.loadScriptFile().linesForScript()
     }
 
+    /// Prints `ID ADDRESS...` for each peer, with its host name resolved.
+    static let listAddresses = Command(forScript: "addresses", "print the peers' addresses") {
+        let file = try $0.loadScriptFile()
+        return try file.configuration.peers.map { peer in
+            let addresses = try file.localAddresses(of: peer).map(\.description)
+            return "\(peer.id) \(addresses.joined(separator: " "))"
+        }
+    }
+
     /// Fails unless the running cluster can change to `cluster.json` without a stop, and otherwise
     /// describes the peers after that change.
     static let planChange = Command(

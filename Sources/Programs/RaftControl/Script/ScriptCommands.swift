@@ -14,7 +14,7 @@ enum ScriptCommands {
     static let commands: [Command] =
         [.describePeers, .planChange, .applyFile, .chooseData, .suggestOtherFailover]
         + [.awaitFirstLeader, .awaitAgreement, .awaitService]
-        + [.findFollower, .listMembers, .lastElection, .servePage]
+        + [.findFollower, .listMembers, .listAddresses, .lastElection, .servePage]
 
     static let syntax = ProgramSyntax(
         "raftctl \(name)", "work for run-cluster.sh",

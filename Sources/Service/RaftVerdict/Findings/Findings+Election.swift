@@ -124,7 +124,8 @@ extension ClusterView {
 
     /// The message for peers that should be able to elect a leader by themselves.
     fileprivate var awaitedElectionSentence: Sentence {
-        let wait: Remedy = "wait for an election with \(.raftctl("wait"))"
+        let orHeal: Remedy = adviceToHeal.map { "; if none comes, \($0)" } ?? ""
+        let wait: Remedy = "wait for an election with \(.raftctl("wait"))\(orHeal)"
         switch agreement {
         case .leaderSilent(let named):
             let command = AdvisedCommand.raftctl("wait", "--not", "\(named.leader)")

@@ -19,7 +19,8 @@ extension Finding.Code {
             $0.peers.count > 2
                 ? "\(first) is cut off from \(others)"
                 : "the path between \(first) and \(others) is cut",
-            remedy: "check \(firewall)\(hasKeys ? ", and that the peers have the same keys" : "")")
+            remedy: $0.view.adviceToHeal
+                ?? "check \(firewall)\(hasKeys ? ", and that the peers have the same keys" : "")")
     }
 
     /// A peer is still probing whether it can reach all other members.
@@ -83,6 +84,14 @@ extension Finding.Code {
                 stop raftd there, empty its data directory, and start it, one machine at a time; \
                 the old data may lack votes that the peer has cast
                 """)
+    }
+}
+
+extension ClusterView {
+    /// The advice that ends the cut of `run-cluster.sh`, or `nil` if that script cuts nothing.
+    var adviceToHeal: Remedy? {
+        guard let script, isCutByScript else { return nil }
+        return "run \(.script(script, "heal"))"
     }
 }
 
