@@ -10,7 +10,7 @@
 /// 5. Whether a leader that has lost its lease gives way (`shouldGiveWay`).
 /// 6. Who goes first in an election, when no leader can choose (`slotDelay` and what follows).
 ///
-/// A hand-over for priority also waits for the host, whose `FailbackBlocker` lists the reasons.
+/// A hand-over for priority also waits for the host. `FailbackBlocker` lists all its waits.
 ///
 /// These criteria affect only how soon the service is back. Safety does not depend on them.
 package struct Successors: Sendable {
@@ -135,7 +135,7 @@ extension Successors {
             // timeout.
             let hasWaited = own.timeAsLeader >= timing.electionTimeout.upperBound
             return (ranked.first(where: \.hasTrustedLinks) ?? (hasWaited ? ranked.first : nil))?.id
-        case .preemption: return ranked.first { $0.isSteady && mayPreempt($0) }?.id
+        case .preemption: return failbackCandidates.first(where: \.waits.isEmpty)?.id
         case .failedRun: return fittest(where: isFitter)
         case .failingCheck:
             // A cold peer runs its health check only while it leads. So it gets another try each
@@ -161,17 +161,27 @@ extension Successors {
         }
     }
 
-    /// The followers that `preemption` may choose once they are steady, with the best one first.
-    package var preemptionCandidates: [(id: NodeID, timeUntilSteady: Duration)] {
-        ranked.filter(mayPreempt).compactMap { follower in
-            follower.timeUntilSteady.map { (follower.id, $0) }
-        }
+    /// The followers that `preemption` may choose once they have no waits, with the best one first.
+    package var failbackCandidates: [(id: NodeID, waits: [FailbackWait])] {
+        ranked.filter { priority(of: $0) > membership.priority(of: own.id) }
+            .map { ($0.id, waits(beforeFailbackTo: $0)) }
     }
 
     /// A leader that works gives up its service only for a follower that is certain to do as well.
-    private func mayPreempt(_ follower: FollowerFacts) -> Bool {
-        priority(of: follower) > membership.priority(of: own.id) && follower.keepsUp
-            && follower.hasTrustedLinks && isReadyEnoughToPreempt(follower)
+    private func waits(beforeFailbackTo follower: FollowerFacts) -> [FailbackWait] {
+        var waits: [FailbackWait] = []
+        let isWarming = follower.fitness.readiness == .warming
+        waits.add(.laggingLog, if: !follower.keepsUp)
+        waits.add(.poorLinks, if: follower.hasPoorLinks)
+        waits.add(isWarming ? .notReady : .coldPeer, if: !isReadyEnoughToPreempt(follower))
+        // The link check begins only with the 30 s.
+        if let timeUntilSteady = follower.timeUntilSteady {
+            waits.add(.unratedLinks, if: !follower.hasTrustedLinks)
+            waits.add(.notSteady, for: timeUntilSteady)
+        } else {
+            waits.add(isWarming ? .notReady : .heldBack, if: true)
+        }
+        return waits
     }
 
     /// The follower's service must be ready, unless the leader's own readiness is the default.

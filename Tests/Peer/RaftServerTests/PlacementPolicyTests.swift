@@ -57,19 +57,36 @@ private struct Story {
         play(.run(.worked(until: facts.now)))
     }
 
-    var ownBlockers: [FailbackBlocker] { policy.blockers(ofFailbackTo: .thisPeer, facts) }
+    var ownBlockers: [FailbackBlocker] { policy.ownWaits(facts).map(\.blocker) }
 
-    var blockersOnLeader: [FailbackBlocker] {
-        policy.blockers(ofFailbackTo: .follower(NodeID(1), timeUntilSteady: .zero), facts)
+    var waitsOnLeader: [FailbackWait] { policy.waits(beforeFailbackTo: NodeID(1), facts) }
+    var blockersOnLeader: [FailbackBlocker] { waitsOnLeader.map(\.blocker) }
+
+    private var emptyReport: StateReport {
+        StateReport(
+            id: facts.id, role: .follower, term: facts.term, leader: facts.leader, votedFor: nil,
+            commitIndex: .zero, lastLog: .zero)
     }
 
-    var announcedSeconds: Int? {
-        policy.failbackExpectedByFollower(facts).map { Int($0.wait.milliseconds / 1_000) }
+    var ownReport: StateReport {
+        var report = emptyReport
+        policy.addOwnFailback(to: &report, facts)
+        return report
     }
 
-    func announcement(steadyIn candidates: (peer: UInt64, seconds: Int)...) -> ExpectedFailback? {
-        let candidates = candidates.map { (NodeID($0.peer), Duration.seconds($0.seconds)) }
-        return policy.failbackExpectedByLeader(among: candidates, facts)
+    var announcedSeconds: Int? { ownReport.failback.map { Int($0.wait.milliseconds / 1_000) } }
+
+    /// Returns the leader's report about these followers, of which `nil` seconds mean `heldBack`.
+    func report(steadyIn followers: (peer: UInt64, seconds: Int?)...) -> StateReport {
+        let candidates = followers.map { follower in
+            var waits: [FailbackWait] = []
+            waits.add(.notSteady, for: .seconds(follower.seconds ?? 0))
+            waits.add(.heldBack, if: follower.seconds == nil)
+            return (id: NodeID(follower.peer), waits: waits)
+        }
+        var report = emptyReport
+        policy.addFailbacks(among: candidates, to: &report, facts)
+        return report
     }
 
     /// Lets this spare fail back to peer 1, on which the service fails, and lead again.
@@ -131,7 +148,7 @@ struct PreferredPeerPlacementTests {
         story.fail(5)
         story.facts.leader = NodeID(2)
         story.facts.recentRuns = .failed(on: 1, 2)
-        #expect(story.ownBlockers == [.ownFailures(until: story.time(in: 160))])
+        #expect(story.ownBlockers == [.ownFailures] && story.announcedSeconds == 190)
         story.facts.recentRuns = .working(on: 2)
         #expect(story.announcedSeconds == 3_600)
     }
@@ -182,7 +199,7 @@ struct PreferredPeerPlacementTests {
         #expect(story.announcedSeconds == nil)
     }
 
-    @Test("each fault of the machine is a blocker, which may hide the time of an earlier failure")
+    @Test("a fault of the machine is reported instead of a time, unless its end is known")
     func machine() {
         func check(
             _ blocker: FailbackBlocker, isReported: Bool = true, announces seconds: Int?,
@@ -194,15 +211,17 @@ struct PreferredPeerPlacementTests {
             #expect(story.policy.mustNotPreempt(story.facts) == isReported, "\(blocker)")
             story.failAndHandOver()
             #expect(story.announcedSeconds == seconds, "\(blocker)")
+            let reported = story.ownReport.blockedFailbacks.map(\.blocker)
+            #expect(reported == (seconds == nil ? [blocker] : []))
         }
         let end = Instant.zero + .seconds(600)
-        check(.missingStoreSocket(until: end), announces: 630) {
+        check(.missingStoreSocket, announces: 630) {
             $0.machine.endOfSocketResignation = end
         }
         check(.missingProgram, announces: nil) { $0.machine.isProgramMissing = true }
-        check(.silentSystemd, announces: 40) { $0.machine.isSystemdSilent = true }
-        check(.booting, announces: 40) { $0.machine.isBooting = true }
-        check(.fullDisk, announces: 40) { $0.isDiskFull = true }
+        check(.silentSystemd, announces: nil) { $0.machine.isSystemdSilent = true }
+        check(.booting, announces: nil) { $0.machine.isBooting = true }
+        check(.fullDisk, announces: nil) { $0.isDiskFull = true }
         check(.notReady, isReported: false, announces: nil) { $0.fitness.readiness = .warming }
     }
 }
@@ -213,12 +232,13 @@ struct SparePlacementTests {
     func operatorsWaits() {
         func check(_ blocker: FailbackBlocker, _ cause: (inout Story) -> Void) {
             var story = Story.onSpare
-            #expect(story.policy.allowsFailback(to: NodeID(1), story.facts))
-            #expect(story.announcement(steadyIn: (1, 12))?.wait == .seconds(12))
+            #expect(story.blockersOnLeader.isEmpty)
+            #expect(story.report(steadyIn: (1, 12)).failback?.wait == .seconds(12))
             cause(&story)
             #expect(story.blockersOnLeader == [blocker])
-            #expect(!story.policy.allowsFailback(to: NodeID(1), story.facts))
-            #expect(story.announcement(steadyIn: (1, 12)) == nil)
+            let report = story.report(steadyIn: (1, 12), (3, nil))
+            #expect(report.failback == nil)
+            #expect(report.blockedFailbacks.map(\.blocker) == [blocker, blocker])
         }
         check(.paused) { $0.facts.isPaused = true }
         check(.outdatedService) { $0.facts.isServiceOutdated = true }
@@ -238,8 +258,8 @@ struct SparePlacementTests {
         var story = Story.onSpare
         story.facts.exitsAfterFailedRun = exits
         story.watchFailedFailback()
-        let delay = FailbackBlocker.forgottenFailures(until: story.time(in: 40))
-        #expect(story.blockersOnLeader == (exits ? [delay] : []))
+        #expect(story.blockersOnLeader == (exits ? [.forgottenFailures] : []))
+        #expect(story.waitsOnLeader.longest == .seconds(exits ? 40 : 0))
     }
 
     @Test("a second choice is announced only if it is due before the first choice is steady")
@@ -248,11 +268,14 @@ struct SparePlacementTests {
         story.facts.exitsAfterFailedRun = true
         story.watchFailedFailback()
         #expect(
-            story.announcement(steadyIn: (1, 30), (3, 5))
+            story.report(steadyIn: (1, 30), (3, 5)).failback
                 == ExpectedFailback(to: NodeID(3), after: .seconds(5)))
         #expect(
-            story.announcement(steadyIn: (1, 0), (3, 5))
+            story.report(steadyIn: (1, 0), (3, 5)).failback
                 == ExpectedFailback(to: NodeID(1), after: .seconds(40)))
+        let heldBack = story.report(steadyIn: (1, nil), (3, 5))
+        #expect(heldBack.failback == ExpectedFailback(to: NodeID(3), after: .seconds(5)))
+        #expect(heldBack.blockedFailbacks == [BlockedFailback(to: NodeID(1), by: .heldBack)])
     }
 
     @Test(

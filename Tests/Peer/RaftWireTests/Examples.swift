@@ -181,6 +181,10 @@ extension Example {
         report.version = "0.2.0"
         report.awaitedPeers = [NodeID(1), NodeID(2)]
         report.failback = ExpectedFailback(to: NodeID(3), after: .seconds(40))
+        report.blockedFailbacks = [
+            BlockedFailback(to: NodeID(1), by: .coldPeer),
+            BlockedFailback(to: NodeID(2), by: .heldBack),
+        ]
         return report
     }()
 
@@ -257,7 +261,7 @@ extension Example {
             .vouch(.init(isAccepted: true, leader: nil, term: Term(4)))),
         clientReply(
             "GetState",
-            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"mayVote":true,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0","failback":{"to":3,"in":40000}}"#,
+            #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"mayVote":true,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0","failback":{"to":3,"in":40000},"failbackBlockers":"1:coldPeer,2:heldBack"}"#,
             .state(drainedWitness)),
         query("History", #"{"after":7}"#, .leaderChanges(after: 7)),
         clientReply(

@@ -51,6 +51,21 @@ struct RoundTripTests {
         #expect(try codec.decode([UInt8](json.utf8)) == heartbeat(cause: nil))
     }
 
+    @Test("a failback's blocker that only a later release knows is skipped")
+    func unknownFailbackBlocker() throws {
+        let json = """
+            {"v":1,"cluster":"demo","from":1,"seq":3,"rpc":"GetState","reply":{"id":1,\
+            "role":"leader","term":4,"isLeader":true,"leader":1,"votedFor":1,"commitIndex":0,\
+            "lastLogIndex":0,"lastLogTerm":0,"mayVote":true,\
+            "failbackBlockers":"3:moonPhase,2:paused"}}
+            """
+        var blocked: [BlockedFailback] = []
+        if case .reply(.state(let report), _, _) = try codec.decode([UInt8](json.utf8)) {
+            blocked = report.blockedFailbacks
+        }
+        #expect(blocked == [BlockedFailback(to: NodeID(2), by: .paused)])
+    }
+
     private func heartbeat(cause: ElectionCause?) -> Datagram {
         .peer(
             from: NodeID(1), to: NodeID(2), sequence: 18,

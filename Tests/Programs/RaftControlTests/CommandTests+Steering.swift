@@ -211,10 +211,15 @@ extension CommandTests {
             let file = try String(contentsOfFile: peers.path, encoding: .utf8)
             try FileUtilities.write(
                 file.replacing(#""id": 1,"#, with: #""id": 1, "priority": 2,"#), to: peers.path)
+            peers.change {
+                $0.editReport = {
+                    $0.failback = ExpectedFailback(to: NodeID(1), after: .seconds(29))
+                }
+            }
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s").withoutDurations,
                 is: """
-                    raftctl: peer 1 is preferred, so the leadership will move there by itself: \
+                    raftctl: peer 1 is preferred, so the leadership will move there in about 30 s: \
                     to move it now, run raftctl transfer --to 1 --config demo.json; \
                     to prevent that, run raftctl drain 1 --config demo.json
                     peer 2 leads term 5; peer 1 handed over in T
@@ -222,7 +227,7 @@ extension CommandTests {
             verify(
                 peers.transcript("transfer --to 2 --timeout 20s"),
                 is: """
-                    raftctl: peer 1 is preferred, so the leadership will move there by itself: \
+                    raftctl: peer 1 is preferred, so the leadership will move there in about 30 s: \
                     to move it now, run raftctl transfer --to 1 --config demo.json; \
                     to prevent that, run raftctl drain 1 --config demo.json
                     peer 2 leads term 5 already

@@ -91,6 +91,7 @@ struct FailbackDelayTests {
         if run.cluster.leader == 0 { run.cluster.sendQuery(.transfer(to: NodeID(at: 1)), to: 0) }
         run.cluster.run(for: .seconds(120))
         #expect(run.cluster.hasProvenService && !run.cluster.hostsService(0))
+        #expect(reportedBlockers(&run) == [.coldPeer])
         run.verifyFailbackDelays()
         #expect(run.cluster.violations == [])
     }
@@ -112,7 +113,15 @@ struct FailbackDelayTests {
         try #require(run.cluster.leader != 0)
         run.verifyHighestPriorityPeerLeads()
         #expect((run.cluster.leader == 0) == returns)
+        #expect(reportedBlockers(&run) == (returns ? [] : [.poorLinks]))
         #expect(run.cluster.violations == [])
+    }
+
+    private func reportedBlockers(_ run: inout SimulatedOperator) -> [FailbackBlocker]? {
+        guard let leader = run.cluster.leader,
+            case .state(let report)? = run.request(.state, from: leader, isLossy: false)
+        else { return nil }
+        return report.blockedFailbacks.map(\.blocker)
     }
 
     /// Returns a cluster whose service has just arrived on the preferred peer 1.

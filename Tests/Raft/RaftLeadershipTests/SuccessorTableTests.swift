@@ -210,6 +210,27 @@ struct SuccessorTableTests {
         #expect(successors.choose(for: row.occasion) == (row.isChosen ? 1 : nil))
     }
 
+    @Test("a leader names what keeps it from a preferred follower")
+    func failbackBlockers() {
+        let rows: [(Facts, leader: Fitness.ServiceReadiness, FailbackBlocker?)] = [
+            (Facts(id: 1, links: .good, timeUntilSteady: .seconds(5)), .cold, nil),
+            (Facts(id: 1, links: .good, timeUntilSteady: .zero), .ready, .coldPeer),
+            (Facts(id: 1, timeUntilSteady: .zero), .cold, .unratedLinks),
+            (Facts(id: 1, links: .poor), .cold, .poorLinks),
+            (Facts(id: 1, keepsUp: false), .cold, .laggingLog),
+            (Facts(id: 1, fitness: Fitness(.warming)), .cold, .notReady),
+            (Facts(id: 1, fitness: Fitness(.warming)), .ready, .notReady),
+            (Facts(id: 1, fitness: backingOff), .cold, .heldBack),
+            (Facts(id: 1, fitness: backingOff), .ready, .coldPeer),
+        ]
+        for (follower, readiness, expected) in rows {
+            let leader = Own(id: 0, fitness: Fitness(readiness))
+            let candidates = successors([follower], of: leader, priorities: [1: 2])
+                .failbackCandidates
+            #expect(candidates.map(\.waits.blockerWithoutEnd) == [expected])
+        }
+    }
+
     @Test("only a higher priority preempts")
     func equalPriority() {
         let follower = Facts(id: 1, links: .good, timeUntilSteady: .zero)

@@ -29,8 +29,7 @@ extension Rig {
         var facts = server.peer.placementFacts(at: now)
         // Poor links would hide the failures.
         facts.hasPoorLinks = false
-        let blockers = server.peer.placement.blockers(ofFailbackTo: .thisPeer, facts)
-        return (blockers.latestKnownEnd ?? now) - now
+        return server.peer.placement.ownWaits(facts).longest
     }
 }
 

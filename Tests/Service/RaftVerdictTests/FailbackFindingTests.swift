@@ -24,10 +24,14 @@ struct FailbackFindingTests {
         return try ClusterView(of: servingView { change(&$0) }.reports, in: file).verdict
     }
 
-    /// Returns the machine and the time that the line about the failback names.
+    /// Returns the machine, and the time or the condition, that the line about the failback names.
     private func announcement(_ change: (inout [StateReport]) -> Void) throws -> String? {
-        try verdict(change).findings.first { $0.code == .failbackDue }
+        try verdict(change).findings.first { [.failbackDue, .failbackBlocked].contains($0.code) }
             .map { "db\($0.peers[0]) \($0.detail)" }
+    }
+
+    private func blocked(_ ids: UInt64..., by blocker: FailbackBlocker) -> [BlockedFailback] {
+        ids.map { BlockedFailback(to: NodeID($0), by: blocker) }
     }
 
     private func failback(to id: UInt64, in seconds: Int) -> ExpectedFailback {
@@ -43,61 +47,58 @@ struct FailbackFindingTests {
                     + "run raftctl transfer --to db3; to prevent that, run raftctl drain db3"
             ])
         #expect(due.passesCheck && due.isReady)
-        #expect(try verdict(preempt: false) { _ in }.findings == [])
     }
 
-    @Test("the time comes from the leader, or else from the preferred peer, and may be unknown")
+    @Test("the time comes from the leader, or else from a preferred peer for which it waits")
     func time() throws {
-        #expect(try announcement { _ in } == "db3 ")
         for (seconds, words) in [(890, "15 min"), (5_390, "1 h 30 min"), (14_390, "4 h")] {
             let ownWait = try announcement {
-                $0[1].isDrained = true
+                $0[0].blockedFailbacks = blocked(3, by: .heldBack)
                 $0[2].failback = failback(to: 3, in: seconds)
             }
             #expect(ownWait == "db3 \(words)")
         }
         let secondChoice = try announcement {
             $0[0].failback = failback(to: 2, in: 12)
+            $0[0].blockedFailbacks = blocked(3, by: .heldBack)
             $0[2].failback = failback(to: 3, in: 890)
         }
         #expect(secondChoice == "db2 15 s")
         let bothWait = try announcement {
+            $0[0].blockedFailbacks = blocked(3, 2, by: .heldBack)
             $0[1].failback = failback(to: 2, in: 890)
             $0[2].failback = failback(to: 3, in: 14_390)
         }
         #expect(bothWait == "db2 15 min")
-        let duringTrial = try announcement {
-            $0[1].isDrained = true
-            $0[0].command?.reportedHealth = ServiceHealth()
-            $0[0].command?.reportedHealth?.recentlyFailedPeers = [NodeID(3)]
+    }
+
+    @Test("the leader's blocker is shown instead of the preferred peer's time")
+    func leadersBlocker() throws {
+        let cold = try verdict {
+            $0[0].blockedFailbacks = blocked(3, by: .coldPeer)
             $0[2].failback = failback(to: 3, in: 35)
         }
-        #expect(duringTrial == "db3 ")
-    }
-
-    @Test("a standby that warms up gets no transfer, and one that keeps failing no failback")
-    func standby() throws {
-        let warming = try verdict { $0[2].command?.standby = .warming }
         #expect(
-            warming.view.texts.contains(
-                "db3 is preferred, so the service will move there once it is ready: "
-                    + "to prevent that, run raftctl drain db3"))
-        let failing = try announcement {
-            $0[2].command = failed
-            $0[2].command?.standby = .warming
-            $0[2].command?.reason = "it exited with 1"
-        }
-        #expect(failing == "db2 ")
+            cold.view.texts == [
+                "db3 is preferred, but the service moves there only when that peer runs with "
+                    + "--standby too: to prevent the move, run raftctl drain db3"
+            ])
+        #expect(cold.passesCheck && cold.isReady)
     }
 
-    @Test("no failback is announced that needs a repair or a command first")
-    func notDue() throws {
-        #expect(try announcement { $0[2].isDrained = true } == "db2 ")
-        #expect(try announcement { $0[2].isDiskFull = true } == "db2 ")
-        #expect(try announcement { $0[2].command?.failing = .check } == "db2 ")
-        #expect(try announcement { $0.removeLast() } == "db2 ")
-        #expect(try announcement { $0[0].isPaused = true } == nil)
-        #expect(try announcement { $0[0].restartKeys = StateReport.serviceRestartKey } == nil)
+    @Test("a preferred peer explains why it holds the failback back")
+    func followersBlocker() throws {
+        let booting = try announcement {
+            $0[0].blockedFailbacks = blocked(3, by: .heldBack)
+            $0[2].blockedFailbacks = blocked(3, by: .booting)
+        }
+        #expect(booting == "db3 that machine has finished booting")
+    }
+
+    @Test("nothing is promised if the leader reports neither a time nor a blocker")
+    func silentLeader() throws {
+        #expect(try announcement { _ in } == nil)
+        #expect(try announcement { $0[2].failback = failback(to: 3, in: 35) } == nil)
     }
 
     @Test("a fix on a preferred machine is tried with a transfer, and others with a rehearsal")

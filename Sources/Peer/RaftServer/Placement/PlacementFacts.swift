@@ -32,8 +32,6 @@ struct PlacementFacts: Sendable {
 
     // MARK: The operator's choices
 
-    /// Whether the cluster file has `"preempt"`, without which there is no failback.
-    var isPreempting = true
     var isPaused = false
     /// Whether a pause keeps the leadership here even if the service cannot run.
     var isHeldByPause = false

@@ -103,58 +103,36 @@ struct PlacementPolicy: Hashable, Sendable {
 // MARK: - Why the service has not returned
 
 extension PlacementPolicy {
-    /// Returns what keeps the service from returning to `peer`, as far as this peer knows.
-    ///
-    /// A peer can answer this about itself, and a leader can answer it about a follower.
-    func blockers(ofFailbackTo peer: FailbackTarget, _ facts: PlacementFacts) -> [FailbackBlocker] {
-        switch peer {
-        case .thisPeer: ownBlockers(facts)
-        case .follower(let id, let timeUntilSteady):
-            leaderBlockers(for: id, timeUntilSteady: timeUntilSteady, facts)
-        }
-    }
-
-    private func ownBlockers(_ facts: PlacementFacts) -> [FailbackBlocker] {
-        var blockers: [FailbackBlocker] = []
+    /// Returns what keeps the service from returning to this peer, as far as it knows itself.
+    func ownWaits(_ facts: PlacementFacts) -> [FailbackWait] {
+        var waits: [FailbackWait] = []
         let now = facts.now
-        let afterFailures = ownWait.endAfterFailures(isLeaderFailing: facts.isLeaderFailing)
         // With poor links, `mustNotPreempt` would make a leader keep even a failing service. This
         // may be the only machine that works, so old failures then do not count.
-        if facts.hasPoorLinks {
-            blockers.append(.poorLinks)
-        } else if now < afterFailures {
-            blockers.append(.ownFailures(until: afterFailures))
+        if !facts.hasPoorLinks {
+            let end = ownWait.endAfterFailures(isLeaderFailing: facts.isLeaderFailing)
+            waits.add(.ownFailures, for: end - now)
         }
-        if now < ownWait.endAfterBadLinks {
-            blockers.append(.lostLeases(until: ownWait.endAfterBadLinks))
-        }
-        if now < facts.machine.endOfSocketResignation {
-            blockers.append(.missingStoreSocket(until: facts.machine.endOfSocketResignation))
-        }
-        if facts.machine.isProgramMissing { blockers.append(.missingProgram) }
-        if facts.machine.isSystemdSilent { blockers.append(.silentSystemd) }
-        if facts.machine.isBooting { blockers.append(.booting) }
-        if facts.isDiskFull { blockers.append(.fullDisk) }
-        if facts.fitness.readiness == .warming { blockers.append(.notReady) }
-        return blockers
+        waits.add(.poorLinks, if: facts.hasPoorLinks)
+        waits.add(.lostLeases, for: ownWait.endAfterBadLinks - now)
+        waits.add(.missingStoreSocket, for: facts.machine.endOfSocketResignation - now)
+        waits.add(.silentSystemd, if: facts.machine.isSystemdSilent)
+        waits.add(.missingProgram, if: facts.machine.isProgramMissing)
+        waits.add(.booting, if: facts.machine.isBooting)
+        waits.add(.fullDisk, if: facts.isDiskFull)
+        waits.add(.notReady, if: facts.fitness.readiness == .warming)
+        return waits
     }
 
-    private func leaderBlockers(
-        for peer: NodeID, timeUntilSteady: Duration, _ facts: PlacementFacts
-    )
-        -> [FailbackBlocker]
-    {
-        var blockers: [FailbackBlocker] = []
-        let now = facts.now
-        if timeUntilSteady > .zero { blockers.append(.notSteady(until: now + timeUntilSteady)) }
-        if let end = leaderWaits[peer]?.end, now < end {
-            blockers.append(.forgottenFailures(until: end))
-        }
-        if waitsForOwnRun(before: peer, facts) { blockers.append(.unprovenRun) }
-        if facts.isPaused { blockers.append(.paused) }
-        if now < rehearsalEnd { blockers.append(.rehearsal) }
-        if facts.isServiceOutdated { blockers.append(.outdatedService) }
-        return blockers
+    /// Returns what keeps this leader from failing back to `peer`, besides what its node finds.
+    func waits(beforeFailbackTo peer: NodeID, _ facts: PlacementFacts) -> [FailbackWait] {
+        var waits: [FailbackWait] = []
+        waits.add(.forgottenFailures, for: (leaderWaits[peer]?.end ?? .zero) - facts.now)
+        waits.add(.paused, if: facts.isPaused)
+        waits.add(.outdatedService, if: facts.isServiceOutdated)
+        waits.add(.rehearsal, if: facts.now < rehearsalEnd)
+        waits.add(.unprovenRun, if: waitsForOwnRun(before: peer, facts))
+        return waits
     }
 
     /// Returns whether the service has failed on `peer`, and has yet to work or fail on this leader.
@@ -177,42 +155,49 @@ extension PlacementPolicy {
 // MARK: - What follows from the blockers
 
 extension PlacementPolicy {
-    /// Returns whether this leader may fail back to a follower that its node has found steady.
-    func allowsFailback(to peer: NodeID, _ facts: PlacementFacts) -> Bool {
-        blockers(ofFailbackTo: .follower(peer, timeUntilSteady: .zero), facts).isEmpty
-    }
-
     /// Returns whether this peer asks its leader not to hand over to it for its priority.
     func mustNotPreempt(_ facts: PlacementFacts) -> Bool {
-        blockers(ofFailbackTo: .thisPeer, facts).contains(where: \.setsMustNotPreempt)
+        // The reply to a heartbeat has other fields for these two.
+        ownWaits(facts).contains { $0.blocker != .poorLinks && $0.blocker != .notReady }
     }
 
-    /// Returns when this follower expects the service back, or `nil` if it has no time to announce.
-    func failbackExpectedByFollower(_ facts: PlacementFacts) -> ExpectedFailback? {
-        let blockers = blockers(ofFailbackTo: .thisPeer, facts)
-        guard facts.awaitsFailback, blockers.allowAnnouncement, let end = blockers.latestKnownEnd
-        else { return nil }
-        return ExpectedFailback(to: facts.id, after: end - facts.now + RaftNode.preemptionDelay)
-    }
-
-    /// Returns the next failback from this leader, or `nil` if it has no time to announce.
-    ///
-    /// The `candidates` are the preferred followers whose 30 s have begun, with the best one first.
-    func failbackExpectedByLeader(
-        among candidates: [(id: NodeID, timeUntilSteady: Duration)], _ facts: PlacementFacts
-    ) -> ExpectedFailback? {
-        guard facts.isPreempting else { return nil }
-        // The last candidate that is due before any better one is steady gets the service first.
-        for (rank, candidate) in candidates.enumerated().reversed() {
-            let follower = FailbackTarget.follower(
-                candidate.id, timeUntilSteady: candidate.timeUntilSteady)
-            let blockers = blockers(ofFailbackTo: follower, facts)
-            let wait = (blockers.latestKnownEnd ?? facts.now) - facts.now
-            guard candidates[..<rank].allSatisfy({ wait < $0.timeUntilSteady }) else { continue }
-            return blockers.allowAnnouncement
-                ? ExpectedFailback(to: candidate.id, after: wait) : nil
+    /// Adds to a follower's report when it expects the service back, or why it cannot tell.
+    func addOwnFailback(to report: inout StateReport, _ facts: PlacementFacts) {
+        let waits = ownWaits(facts)
+        guard facts.awaitsFailback, !waits.isEmpty else { return }
+        if let blocker = waits.blockerWithoutEnd {
+            report.blockedFailbacks = [BlockedFailback(to: facts.id, by: blocker)]
+        } else {
+            let wait = waits.longest + RaftNode.preemptionDelay
+            report.failback = ExpectedFailback(to: facts.id, after: wait)
         }
-        return nil
+    }
+
+    /// Adds to a leader's report the time of the next failback, and the blockers that have no time.
+    ///
+    /// The `candidates` are those of the node's `Successors`.
+    func addFailbacks(
+        among candidates: [(id: NodeID, waits: [FailbackWait])], to report: inout StateReport,
+        _ facts: PlacementFacts
+    ) {
+        // How long it takes until the node chooses a better candidate than the current one.
+        var timeUntilBetterChoice: Duration?
+        for (peer, nodeWaits) in candidates {
+            // `heldBack` comes last, because a client then relies on the follower's own time.
+            let waits = waits(beforeFailbackTo: peer, facts) + nodeWaits
+            let blocker = waits.blockerWithoutEnd
+            if let blocker {
+                report.blockedFailbacks.append(BlockedFailback(to: peer, by: blocker))
+            }
+            guard nodeWaits.blockerWithoutEnd == nil else { continue }
+            // The last candidate that is due before any better one is steady gets the service first.
+            if timeUntilBetterChoice.map({ waits.longest < $0 }) ?? true {
+                report.failback =
+                    blocker == nil ? ExpectedFailback(to: peer, after: waits.longest) : nil
+            }
+            timeUntilBetterChoice = min(
+                nodeWaits.longest, timeUntilBetterChoice ?? nodeWaits.longest)
+        }
     }
 }
 

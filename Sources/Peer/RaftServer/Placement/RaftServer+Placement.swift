@@ -14,7 +14,7 @@ extension RaftServer {
             hasPoorLinks: node.hasPoorLinks,
             hasWork: settings.hasCommand ?? (node.host.recentRuns != nil), workState: work.state,
             fitness: fitness, machine: work.machine, isDiskFull: diskHealth.isFull,
-            recentRuns: node.host.recentRuns ?? RecentRuns(), isPreempting: settings.isPreempting,
+            recentRuns: node.host.recentRuns ?? RecentRuns(),
             isPaused: isPaused, isHeldByPause: isHeldByPause,
             isServiceOutdated: reloadState.isServiceOutdated,
             exitsAfterFailedRun: settings.exitsAfterFailedRun,
@@ -40,12 +40,13 @@ extension RaftServer {
         node.report(.fitness(fitness))
     }
 
-    /// Returns the next failback, or `nil` if this peer cannot tell when it is due.
-    func expectedFailback(at now: Instant) -> ExpectedFailback? {
+    /// Adds to a state report when the next failback is due, or what blocks it.
+    func addFailback(to report: inout StateReport, at now: Instant) {
+        guard settings.isPreempting else { return }
         let facts = placementFacts(at: now)
-        guard node.isLeader else { return placement.failbackExpectedByFollower(facts) }
-        let candidates = node.rankSuccessors(at: now).preemptionCandidates
-        return placement.failbackExpectedByLeader(among: candidates, facts)
+        guard node.isLeader else { return placement.addOwnFailback(to: &report, facts) }
+        let candidates = node.rankSuccessors(at: now).failbackCandidates
+        placement.addFailbacks(among: candidates, to: &report, facts)
     }
 
     /// Plans a hand-over if another peer would be a better leader.
@@ -74,7 +75,8 @@ extension RaftServer {
         guard
             let succession = node.preferredSuccession(at: now, isPreempting: settings.isPreempting),
             node.mustHandOver
-                || placement.allowsFailback(to: succession.successor, placementFacts(at: now))
+                || placement.waits(beforeFailbackTo: succession.successor, placementFacts(at: now))
+                    .isEmpty
         else { return nil }
         return succession
     }

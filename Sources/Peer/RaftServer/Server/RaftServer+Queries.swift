@@ -327,7 +327,7 @@ extension RaftServer {
         report.isDiskHung = diskHealth.isHung
         report.diskFault = diskFault
         report.priority = priority
-        report.failback = expectedFailback(at: now)
+        addFailback(to: &report, at: now)
         report.version = settings.version
         return report
     }
@@ -345,9 +345,10 @@ extension StateReport {
     /// The steps that shorten a state report until it fits into the reply, in the order in which
     /// they are applied.
     ///
-    /// The first five only shorten a text or drop hints, which cannot mislead a client. From the
-    /// sixth step on, the report is marked with `isShortened`.
+    /// The first six only shorten a text or drop hints, which cannot mislead a client. From the
+    /// seventh step on, the report is marked with `isShortened`.
     fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
+        { $0.blockedFailbacks = [] },
         {
             $0.hasLostLeader = false
             $0.lostEntry = nil

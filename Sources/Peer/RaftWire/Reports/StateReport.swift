@@ -242,6 +242,11 @@ package struct StateReport: Hashable, Sendable {
     /// It is also `nil` if the reply had no room for it.
     package var failback: ExpectedFailback?
 
+    /// The failbacks for which this peer knows no time, with the best successor first.
+    ///
+    /// A leader lists the preferred followers that may take over, and a follower only itself.
+    package var blockedFailbacks: [BlockedFailback] = []
+
     /// The release of the peer's program.
     ///
     /// It is `nil` for a library's peer, or if the reply had no room for it.
@@ -366,6 +371,7 @@ extension StateReport: ReplyBody {
         catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
         failback =
             try fields.contains("failback") ? ExpectedFailback(fields.object("failback")) : nil
+        blockedFailbacks = try fields.blockedFailbacks()
         serviceDigest = try fields.textIfPresent("svc")
         hasFailedHook = try fields.flagIfPresent("hookFailed")
         isShortened = try fields.flagIfPresent("shortened")
@@ -422,6 +428,7 @@ extension StateReport: ReplyBody {
         if let store { try fields.write(store, "store") }
         if let catchUp { try fields.write(catchUp, "catchUp") }
         if let failback { try fields.write(failback, "failback") }
+        fields.write(blockedFailbacks)
         fields.writeIfPresent(serviceDigest, "svc")
         fields.writeIfSet(hasFailedHook, "hookFailed")
         fields.writeIfSet(isShortened, "shortened")

@@ -117,13 +117,16 @@ extension CommandContext {
         console.printNotice(view.killWarning(for: report))
     }
 
-    /// Prints a warning if a peer with a higher priority will take over from the new leader.
+    /// Prints a warning if a peer with a higher priority may take over from the new leader.
+    ///
+    /// A new leader announces a time only after a few heartbeats, when it knows that peer's links.
     fileprivate func warnIfLeaderWillBePreempted(_ leader: NodeID, _ client: ClusterClient) {
         let file = client.configuration
         guard !isJSON, file.isPreempting, let priority = file.peer(leader)?.priority,
             file.peers.contains(where: { $0.priority > priority }),
-            let view = try? client.fetchClusterView(
-                until: .now + .milliseconds(500), isEnough: \.isComplete),
+            let (view, _) = try? client.pollClusterHealth(
+                until: .now + .milliseconds(500),
+                isGood: { $0.failbackFinding(from: leader)?.code == .failbackDue }),
             let finding = view.failbackFinding(from: leader)
         else { return }
         console.printNotice(view.verdict.text(of: finding))

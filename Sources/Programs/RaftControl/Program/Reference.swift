@@ -82,6 +82,12 @@ extension Raftctl {
               lacks), or received and bytes (the progress and size of a snapshot).
             priority
               The peer's priority. Missing if every peer has priority 1.
+            failbackBlockers
+              What a failback waits for, if its time is unknown, by the id of the preferred peer.
+              A leader reports paused, outdatedService, rehearsal, unprovenRun, laggingLog,
+              poorLinks, notReady, coldPeer, unratedLinks, or heldBack if that peer asks it to
+              wait. The preferred peer reports poorLinks, silentSystemd, missingProgram, booting,
+              fullDisk or notReady.
             configuration
               A digest of the peer's cluster.json, in two parts.
             serviceDigest

@@ -93,6 +93,11 @@ extension StateReport {
         if let diskFault { json.write(diskFault.rawValue, "diskFault") }
         if let catchUp { json.writeObject("catchUp") { catchUp.write(to: &$0) } }
         if let priority { json.write(UInt64(priority), "priority") }
+        if !blockedFailbacks.isEmpty {
+            json.writeObject("failbackBlockers") {
+                for one in blockedFailbacks { $0.write(one.blocker.rawValue, "\(one.target)") }
+            }
+        }
         if let configuration {
             json.write("\(configuration.safety)-\(configuration.layout)", "configuration")
         }

@@ -47,10 +47,10 @@ extension Verdict {
     /// The findings that are warnings or worse, as opposed to mere advice.
     var problems: [Finding] { findings.filter { $0.severity > .advice } }
 
-    /// Returns one coloured line for each problem and for a failback that is due, followed by a line
-    /// with the summary.
+    /// Returns one coloured line for each problem and for a failback, followed by a line with the
+    /// summary.
     func lines(_ paint: TextPainter, prefix: String = "") -> [String] {
-        (problems + findings.filter { $0.code == .failbackDue }).map {
+        (problems + findings.filter { [.failbackDue, .failbackBlocked].contains($0.code) }).map {
             paint("\($0.severity.mark.rawValue) \(prefix)\(text(of: $0))", $0.severity.colour)
         }
             + [paint(prefix + summary, colour)]

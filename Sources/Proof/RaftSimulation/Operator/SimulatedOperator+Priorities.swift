@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftService
+internal import RaftVerdict
 
 // Checks of priorities in a healthy cluster.
 extension SimulatedOperator {
@@ -35,6 +36,7 @@ extension SimulatedOperator {
         guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
         // If the lease is too short, no follower passes its link check, so the leader stays.
+        let highest = peers.indices.map(settings.priority).max() ?? 0
         if mustYieldToHigherPriority(leader), settings.leaseFitsService {
             cluster.reportViolation(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
@@ -42,7 +44,26 @@ extension SimulatedOperator {
         } else if terms > moves * settings.failoverLimits(for: .transfer).terms {
             cluster.reportViolation(
                 "the leadership moved \(moves) times because of priorities, in \(terms) terms")
+        } else if settings.priority(of: leader) < highest {
+            verifyNoFailbackIsPromised(by: leader)
         }
+    }
+
+    /// Checks that `raftctl state` promises no failback from a leader that stays.
+    ///
+    /// Links at the edge of the lease can look good for a while, so a promise may also be withdrawn
+    /// before it is due. The check runs on a copy, so that its queries do not change the run.
+    private mutating func verifyNoFailbackIsPromised(by leader: Int) {
+        var copy = self
+        let id = NodeID(at: leader)
+        while copy.hasNoViolations, copy.now < now + Self.baseYieldTimeout {
+            let view = copy.fetchView(of: clientFile, isLossy: false)
+            guard view.failbackFinding(from: id)?.code == .failbackDue else { return }
+            copy.cluster.run(for: .milliseconds(500))
+        }
+        self = copy
+        guard hasNoViolations else { return }
+        cluster.reportViolation("a failback is promised, but does not come", by: leader)
     }
 
     /// Returns how long a leader may take to yield, or else must stay, in microseconds.

@@ -3,25 +3,27 @@ package import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
-// Predicts where and when the leader will hand over to a peer with a higher priority.
+// Repeats what the peers report about the failback, whose rules only they know.
 extension ClusterView {
-    /// The finding that a failback is due, or an empty list.
+    /// The finding that a failback is due or blocked, or an empty list.
     var failbackFindings: [Finding] {
         guard let leader = leaderReport, leader.command?.problem == nil else { return [] }
         return failbackFinding(from: leader.id).map { [$0] } ?? []
     }
 
-    /// Returns the finding that a preferred peer will take over from `leader`, or `nil` if none will.
+    /// Returns when a preferred peer will take over from `leader`, or why none does.
     package func failbackFinding(from leader: NodeID) -> Finding? {
-        guard let report = report(of: leader), !report.isPaused, !report.isServiceOutdated
-        else { return nil }
-        let candidates = peersPreferred(to: leader).filter { $0.awaitsFailback(from: report) }
-        // A second choice goes first while the first choice is still waiting.
-        let announced = candidates.first { $0.id == report.failback?.target }
-        let soonest = candidates.min { $0.failback?.wait ?? .zero < $1.failback?.wait ?? .zero }
-        guard let target = announced ?? soonest else { return nil }
-        let wait = announced == nil ? target.ownFailbackWait(under: report) : report.failback?.wait
-        return Finding(.failbackDue, [target.id], detail: wait?.roughlyInWords ?? "")
+        guard let leader = report(of: leader) else { return nil }
+        // A follower's own time counts only if the leader waits for nothing else.
+        let ownTimes = leader.blockedFailbacks.filter { $0.blocker == .heldBack }
+            .compactMap { report(of: $0.target)?.failback }
+        if let next = leader.failback ?? ownTimes.min(by: { $0.wait < $1.wait }) {
+            return Finding(.failbackDue, [next.target], detail: next.wait.roughlyInWords)
+        }
+        guard let blocked = leader.blockedFailbacks.first else { return nil }
+        // The follower knows more about its own machine than the leader does.
+        let blocker = (report(of: blocked.target)?.blockedFailbacks.first ?? blocked).blocker
+        return Finding(.failbackBlocked, [blocked.target], detail: blocker.endInWords)
     }
 
     /// Returns the peers that `preempt` favours over `other`, with the most preferred one first.
@@ -33,22 +35,27 @@ extension ClusterView {
     }
 }
 
-extension StateReport {
-    /// Returns whether a failback to this peer needs only time, and no repair.
-    fileprivate func awaitsFailback(from leader: StateReport) -> Bool {
-        guard !isDiskFull, !isDiskHung, diskFault == nil, command?.isWarmUpFailing != true else {
-            return false
+extension FailbackBlocker {
+    /// What ends the blocker, as the rest of "the service moves there only when".
+    fileprivate var endInWords: String {
+        switch self {
+        case .missingProgram: "its program or unit is there"
+        case .silentSystemd: "systemd answers there"
+        case .booting: "that machine has finished booting"
+        case .fullDisk: "the disk there has room again"
+        case .poorLinks: "that peer reaches a majority in time to renew a lease"
+        case .unratedLinks: "that peer reaches a majority without losing datagrams"
+        case .notReady: "that peer is ready"
+        case .laggingLog: "that peer keeps up with the log"
+        case .coldPeer: "that peer runs with --standby too"
+        case .unprovenRun: "it has worked or failed on the leader"
+        case .paused: "the pause has ended"
+        case .rehearsal: "the rehearsal has ended"
+        case .outdatedService: "the leader has been restarted with the changed service"
+        case .heldBack, .notSteady, .ownFailures, .forgottenFailures, .lostLeases,
+            .missingStoreSocket:
+            "that peer has been healthy for long enough"
         }
-        guard let health = command?.health else { return !lacksCommand || leader.command == nil }
-        // A failed start only delays the failback, because nothing else can show a repair.
-        guard health.blocker == nil || health.blocker == .start else { return false }
-        return health.readiness != .cold || leader.command?.health.readiness != .ready
-    }
-
-    /// Returns the wait that this follower reports, unless something of unknown length may follow.
-    fileprivate func ownFailbackWait(under leader: StateReport) -> Duration? {
-        let isLeaderOnTrial = leader.command?.health.recentlyFailedPeers.contains(id) == true
-        return isLeaderOnTrial ? nil : failback?.wait
     }
 }
 

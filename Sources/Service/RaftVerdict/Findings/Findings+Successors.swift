@@ -62,20 +62,24 @@ extension Finding.Code {
 
     /// The leader will hand over to a peer with a higher priority.
     ///
-    /// The detail is the remaining wait, or is empty if that is not known.
+    /// The detail is the remaining wait.
     package static let failbackDue = Finding.Code(
         "failbackDue", .advice, causes: [.onSamePeers(.systemdSilent)]
     ) {
-        let subject = $0.view.serviceName == nil ? "the leadership" : $0.setup.subject
-        let move = "\($0.names) is preferred, so \(subject) will move there"
-        let prevention: Remedy = "to prevent that, run \(.raftctl("drain", $0.firstMachine))"
-        // A transfer would stop a working service for one that cannot serve yet.
-        guard $0.command?.health.readiness != .warming else {
-            return Sentence("\(move) once it is ready", remedy: prevention)
-        }
-        return Sentence(
-            $0.detail.isEmpty ? "\(move) by itself" : "\(move) in about \($0.detail)",
-            remedy: "to move it now, run \($0.transfer); \(prevention)")
+        Sentence(
+            "\($0.names) is preferred, so \($0.whatMoves) will move there in about \($0.detail)",
+            remedy: "to move it now, run \($0.transfer); to prevent that, run \($0.drain)")
+    }
+
+    /// The leader keeps the service from a peer with a higher priority, for an unknown time.
+    ///
+    /// The detail says what has to happen first.
+    package static let failbackBlocked = Finding.Code(
+        "failbackBlocked", .advice, causes: [.onSamePeers(.systemdSilent)]
+    ) {
+        Sentence(
+            "\($0.names) is preferred, but \($0.whatMoves) moves there only when \($0.detail)",
+            remedy: "to prevent the move, run \($0.drain)")
     }
 
     /// The service fails on the leader, and a follower that might work has poor links.
@@ -133,6 +137,10 @@ extension Wording {
     ///
     /// Without `--to`, a transfer would choose a machine on which the service has not failed.
     fileprivate var transfer: AdvisedCommand { .raftctl("transfer", "--to", firstMachine) }
+
+    fileprivate var drain: AdvisedCommand { .raftctl("drain", firstMachine) }
+
+    fileprivate var whatMoves: String { view.serviceName == nil ? "the leadership" : setup.subject }
 
     fileprivate var firstMachine: String { peers.first.map(view.machines.argument) ?? "MACHINE" }
 

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// A reason why the service has not yet returned to a preferred peer.
 ///
 /// A failback has two stages, whose times add up. First the preferred peer waits until it has no
@@ -10,34 +8,48 @@ internal import Raft
 /// replaced without these waits. A peer on which the service has not failed then goes first,
 /// whatever its priority, and after it the peer with the oldest failure. Only a peer that has
 /// `poorLinks` and also sets `mustNotPreempt` is not given a failing service.
-enum FailbackBlocker: Hashable, Sendable {
+///
+/// `Successors` finds the blockers that a follower's replies show, and the host's `PlacementPolicy`
+/// finds the others. The raw values appear in datagrams.
+package enum FailbackBlocker: String, Hashable, Sendable, CaseIterable {
     // MARK: On the preferred peer
 
     /// The service has failed here. `DelayAfterFailures` has the table of the waits.
     ///
     /// A long wait is suspended for as long as the service fails on the current leader.
-    case ownFailures(until: Instant)
+    case ownFailures
     /// Bad links have cost this peer its lease in more than one term.
-    case lostLeases(until: Instant)
+    case lostLeases
     /// This peer has resigned in the last ten minutes, because the store's socket was missing.
-    case missingStoreSocket(until: Instant)
+    case missingStoreSocket
     case missingProgram
     case silentSystemd
     /// The service may depend on a unit that is still starting. This lasts for at most 150 s.
     case booting
     /// This machine could not save the service's last changes.
     case fullDisk
-    /// This peer does not reach a majority reliably.
+
+    // MARK: On both
+
+    /// The preferred peer does not reach a majority reliably.
     case poorLinks
-    /// The standby or the state machine is warming up, or the service cannot run here at present.
+    /// The standby or the state machine is warming up, or the service cannot run there at present.
     case notReady
 
     // MARK: On the leader
 
+    /// The preferred peer has a blocker of its own, so its 30 s have not begun.
+    case heldBack
+    /// The preferred peer's disk does not keep up with the log.
+    case laggingLog
+    /// The preferred peer would have to start the service, whereas the leader's was a standby.
+    case coldPeer
+    /// The preferred peer's link check has no result yet, or finds that datagrams are lost.
+    case unratedLinks
     /// The preferred peer has not yet been free of its own blockers for 30 s.
     ///
     /// Those 30 s also begin again whenever that peer is silent, drained or behind with its log.
-    case notSteady(until: Instant)
+    case notSteady
     /// The service has failed on the preferred peer under `--on-exit exit`.
     ///
     /// That peer has exited and forgotten its `ownFailures`, so the leader keeps their table. It
@@ -46,7 +58,7 @@ enum FailbackBlocker: Hashable, Sendable {
     ///
     /// While it lasts, the leader does not fail back to a second choice either, once the first
     /// choice is steady. That peer may know nothing of the failures, and would pass the service on.
-    case forgottenFailures(until: Instant)
+    case forgottenFailures
     /// The service has failed on the preferred peer, and has yet to work or fail on the leader.
     ///
     /// This lasts for at most a minute from the leader's election. Once the service has left the
@@ -64,55 +76,29 @@ enum FailbackBlocker: Hashable, Sendable {
     case rehearsal
     /// A change of the service awaits a restart of the leader.
     case outdatedService
-
-    /// Whether the preferred peer reports this blocker to its leader as `Fitness.mustNotPreempt`.
-    var setsMustNotPreempt: Bool {
-        switch self {
-        case .ownFailures, .lostLeases, .missingStoreSocket, .missingProgram, .silentSystemd,
-            .booting, .fullDisk:
-            true
-        // The reply to a heartbeat has other fields for these two.
-        case .poorLinks, .notReady: false
-        case .notSteady, .forgottenFailures, .unprovenRun, .paused, .rehearsal,
-            .outdatedService:
-            false
-        }
-    }
-
-    /// What a blocker means for the time that a peer announces.
-    ///
-    /// `raftctl state` shows the leader's time if there is one, and otherwise the preferred peer's.
-    enum End: Hashable {
-        case at(Instant)
-        /// No time is announced while the blocker lasts.
-        case unknown
-        /// The blocker gives no time, and does not hide the time that another blocker gives.
-        case ignored
-    }
-
-    var end: End {
-        switch self {
-        case .ownFailures(let end), .lostLeases(let end), .missingStoreSocket(let end),
-            .notSteady(let end), .forgottenFailures(let end):
-            .at(end)
-        case .missingProgram, .poorLinks, .notReady, .unprovenRun, .paused, .rehearsal,
-            .outdatedService:
-            .unknown
-        case .silentSystemd, .booting, .fullDisk: .ignored
-        }
-    }
 }
 
-extension [FailbackBlocker] {
-    var allowAnnouncement: Bool { !contains { $0.end == .unknown } }
+/// A blocker that applies at present.
+package struct FailbackWait: Hashable, Sendable {
+    package let blocker: FailbackBlocker
 
-    var latestKnownEnd: Instant? {
-        compactMap { if case .at(let end) = $0.end { end } else { nil } }.max()
-    }
+    /// How much longer the blocker lasts, or `nil` if that is not known.
+    package let remaining: Duration?
 }
 
-/// The preferred peer, from the viewpoint of the peer that asks for the blockers.
-enum FailbackTarget: Hashable, Sendable {
-    case thisPeer
-    case follower(NodeID, timeUntilSteady: Duration)
+extension [FailbackWait] {
+    /// The first blocker whose end is not known, which is reported instead of a time.
+    package var blockerWithoutEnd: FailbackBlocker? { first { $0.remaining == nil }?.blocker }
+
+    /// The time until all blockers whose end is known have ended.
+    package var longest: Duration { compactMap(\.remaining).max() ?? .zero }
+
+    package mutating func add(_ blocker: FailbackBlocker, if applies: Bool) {
+        if applies { append(FailbackWait(blocker: blocker, remaining: nil)) }
+    }
+
+    /// Adds a blocker unless its time is over.
+    package mutating func add(_ blocker: FailbackBlocker, for remaining: Duration) {
+        if remaining > .zero { append(FailbackWait(blocker: blocker, remaining: remaining)) }
+    }
 }
