@@ -132,20 +132,6 @@ extension Timing {
         return .milliseconds(max(0, outage.milliseconds) / 100 * 100)
     }
 
-    /// Returns a longer minimum election timeout with which the service would survive a stall of
-    /// length `outage`.
-    ///
-    /// The result is the smallest multiple of 100 ms that is long enough, and that improves on the
-    /// current ``survivableOutage``. It is `nil` if no allowed timeout is long enough.
-    package func longerTimeout(surviving outage: Duration) -> Duration? {
-        (1...Self.longestMinimumTimeout.milliseconds / 100).map { Duration.milliseconds($0 * 100) }
-            .first {
-                let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
-                return timing.survivableOutage > survivableOutage
-                    && timing.survivableOutage >= outage
-            }
-    }
-
     /// How long a leader must be silent before a follower suspects that it has failed.
     var toleratedSilence: Duration { electionTimeout.lowerBound - Self.electionHeadStart }
 
@@ -249,15 +235,21 @@ extension Timing {
         heartbeatInterval + roundTrip + leaseNotice <= electionTimeout.lowerBound * 9 / 10
     }
 
-    /// Returns the election timeout to recommend for the given round-trip time, in multiples of 10
-    /// ms.
+    /// Returns the election timeout to recommend for the given round-trip time and for a stall of
+    /// length `outage`, in multiples of 10 ms.
     ///
     /// The result is `nil` if no allowed timeout is long enough.
     ///
     /// If ``longestTimeout`` permits it, the recommended timeout lets the lease survive two lost
-    /// rounds of heartbeats in a row.
-    public func electionTimeout(forRoundTrip roundTrip: Duration) -> ClosedRange<Duration>? {
-        let wanted = ((heartbeatInterval + roundTrip) * 3 + leaseNotice).milliseconds
+    /// rounds of heartbeats in a row. The stall counts one and a half times, because a part of each
+    /// timeout is reserved for stopping the service.
+    public func electionTimeout(
+        forRoundTrip roundTrip: Duration, surviving outage: Duration = .zero
+    )
+        -> ClosedRange<Duration>?
+    {
+        let wanted = ((heartbeatInterval + roundTrip) * 3 + outage * 3 / 2 + leaseNotice)
+            .milliseconds
         let longest = Self.longestTimeout.milliseconds
         let shortest = min((wanted + 9) / 10, Self.longestMinimumTimeout.milliseconds / 10) * 10
         let timeout = Duration.milliseconds(shortest) ... .milliseconds(min(2 * shortest, longest))
@@ -267,7 +259,7 @@ extension Timing {
             Self.serviceStopAllowance(forTimeout: timeout.lowerBound)
             - Self.serviceStopAllowance(forTimeout: electionTimeout.lowerBound)
         timing.leaseNotice = leaseNotice > .zero ? leaseNotice + growth : .zero
-        return timing.fits(roundTrip: roundTrip) ? timeout : nil
+        return timing.fits(roundTrip: roundTrip + outage) ? timeout : nil
     }
 
     /// How long a leadership transfer may take before the leader gives up and steps down.

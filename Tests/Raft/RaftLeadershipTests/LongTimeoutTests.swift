@@ -1,4 +1,4 @@
-import Raft
+@testable import Raft
 import Testing
 
 @testable import RaftTestKit
@@ -133,5 +133,22 @@ struct LongTimeoutTests {
         #expect(timing.electionTimeout(forRoundTrip: .milliseconds(2_500)) != nil)
         timing.leaseNotice = .milliseconds(60)
         #expect(timing.electionTimeout(forRoundTrip: .milliseconds(2_500)) == nil)
+    }
+
+    @Test(
+        "with the timeout that is recommended for a stall, the lease and the followers outlast it")
+    func adviceForStall() throws {
+        var timing = Timing()
+        timing.leaseNotice = .milliseconds(60)
+        for stall in stride(from: 100, through: 2_300, by: 100).map(Duration.milliseconds) {
+            let timeout = try #require(
+                timing.electionTimeout(forRoundTrip: .zero, surviving: stall))
+            var advised = Timing(electionTimeout: timeout)
+            advised.leaseNotice =
+                Timing.serviceStopAllowance(forTimeout: timeout.lowerBound) + .milliseconds(10)
+            #expect(advised.renewalWindow >= stall + advised.heartbeatPeriod * 2)
+            #expect(advised.toleratedSilence >= stall + advised.heartbeatPeriod)
+        }
+        #expect(timing.electionTimeout(forRoundTrip: .zero, surviving: .milliseconds(2_400)) == nil)
     }
 }

@@ -24,7 +24,7 @@ struct InterruptionTests {
         rig.leadOn(for: .seconds(1))
         let report = rig.server.makeStateReport(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
-        #expect(report?.suggestedElectionTimeout == .milliseconds(1_300))
+        #expect(report?.suggestedElectionTimeout == .milliseconds(1_240))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")
@@ -40,7 +40,7 @@ struct InterruptionTests {
         rig.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: reason))))
         let report = rig.state()?.command
         #expect(report?.interruptions == 1)
-        #expect(report?.suggestedElectionTimeout == (seconds == 1 ? .milliseconds(1_800) : nil))
+        #expect(report?.suggestedElectionTimeout == (seconds == 1 ? .milliseconds(1_860) : nil))
     }
 
     @Test(

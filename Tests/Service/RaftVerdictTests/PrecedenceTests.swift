@@ -124,6 +124,17 @@ struct PrecedenceTests {
             ])
     }
 
+    @Test("distant followers and expired leases together lead to one election timeout")
+    func oneTimeout() throws {
+        let view = try servingView {
+            $0[0].distantFollowers = [NodeID(3)]
+            $0[0].suggestedElectionTimeout = .milliseconds(420)
+            $0[1].command?.interruptions = 3
+            $0[1].command?.suggestedElectionTimeout = .milliseconds(700)
+        }
+        #expect(view.texts.count { $0.hasSuffix("[700, 1400]") } == 2)
+    }
+
     @Test(
         "the health verdict warns if a majority of the peers share one host, unless they use a loopback address"
     )

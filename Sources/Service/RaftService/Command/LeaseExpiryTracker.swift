@@ -54,6 +54,9 @@ struct LeaseExpiryTracker: Hashable, Sendable {
         let recent = records.filter { now < $0.leaseUntil + Self.retention }
         guard let longest = recent.map({ $0.outage ?? Self.retention }).max() else { return }
         report.interruptions = UInt64(recent.count)
-        report.suggestedElectionTimeout = timing.longerTimeout(surviving: longest)
+        guard let timeout = timing.electionTimeout(forRoundTrip: .zero, surviving: longest),
+            timeout.lowerBound > timing.electionTimeout.lowerBound
+        else { return }
+        report.suggestedElectionTimeout = timeout.lowerBound
     }
 }

@@ -117,10 +117,15 @@ extension Wording {
         }.joinedAsList(with: "and")
     }
 
-    /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
-    /// is given.
-    fileprivate func electionTimeoutAdvice(_ shortestTimeout: Duration?) -> Remedy? {
-        guard let shortestTimeout else { return nil }
+    /// Returns advice on how to raise the election timeout to at least the given value, or `nil` if
+    /// no value is given.
+    ///
+    /// Every finding advises the longest timeout that any peer suggests, so that one change is enough.
+    fileprivate func electionTimeoutAdvice(_ needed: Duration?) -> Remedy? {
+        guard let needed else { return nil }
+        let shortestTimeout = view.reports
+            .flatMap { [$0.suggestedElectionTimeout, $0.command?.suggestedElectionTimeout] }
+            .reduce(needed) { max($0, $1 ?? .zero) }
         let update = AdvisedCommand.setup(
             "update", view.cluster, "--election-timeout", "\(shortestTimeout.milliseconds)ms")
         let edit = Observation.advice(Timing(shortestTimeout: shortestTimeout).electionTimeout)

@@ -136,10 +136,10 @@ struct RunRuleTests {
         let expire = CommandEvent.all(.leaseLeft(0), .end(.lease, .status(0)))
         advice.expect(.command, [.start, expire, look], "none")
         advice.expect(.command, [.start, expire, election, look], "none")
-        // An election timeout of 800 ms survives an outage of 200 ms.
-        advice.expect(.command, [.start, .renew, expire, look], "800 ms")
-        advice.expect(.command, [.start, expire, .follow, look], "800 ms")
-        advice.expect(.command, [.start, expire, .follow, look, .wait(500), look], "800 ms")
+        // An election timeout of 600 ms survives an outage of 200 ms.
+        advice.expect(.command, [.start, .renew, expire, look], "600 ms")
+        advice.expect(.command, [.start, expire, .follow, look], "600 ms")
+        advice.expect(.command, [.start, expire, .follow, look, .wait(500), look], "600 ms")
     }
 
     @Test("the history shows an outage from each failure until the next start")
