@@ -111,6 +111,16 @@ extension Follower {
     /// The wait is long enough for the second-to-last probe to complete a full round trip.
     var lastProbeTimeout: Duration { max(probeInterval, paddedRoundTrip - probeInterval) }
 
+    /// Whether a refused datagram makes this follower suspect its leader.
+    ///
+    /// After a false alarm, it does so only if the leader is silent too. Forged refusals then cannot
+    /// keep disturbing a leader that answers, but a real crash is still noticed long before the
+    /// election timeout.
+    var believesConnectionRefusal: Bool {
+        following?.hasSeenFalseRefusal == false
+            || failureDetector.probesSent == FailureDetector.maxProbes
+    }
+
     /// Returns the state of the failure detector after the leader's machine has refused a datagram.
     ///
     /// A refusal is easy to forge, so the leader gets a grace period of about one round trip to

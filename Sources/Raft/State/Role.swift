@@ -148,10 +148,8 @@ struct PerLeaderFollowerState: Hashable, Sendable {
     let leader: NodeID
     var cause: ElectionCause?
 
-    /// Whether this follower ignores "connection refused" errors from the leader's machine.
-    ///
-    /// It does so after a false alarm, in which the leader proved to be alive.
-    var ignoresConnectionRefusals = false
+    /// Whether the leader has proved to be alive after a "connection refused" error.
+    var hasSeenFalseRefusal = false
 
     /// The index up to which this follower's log is known to match the leader's log.
     var matchIndex = LogIndex.zero

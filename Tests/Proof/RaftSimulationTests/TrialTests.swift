@@ -16,6 +16,20 @@ struct TrialTests {
     }
 
     @Test(
+        "a killed leader is replaced quickly, although false refusals have once been sent for it",
+        arguments: 1...5 as ClosedRange<UInt64>)
+    func killAfterFalseRefusal(seed: UInt64) throws {
+        var settings = Settings(peers: 3, seed: seed)
+        settings.timing = Timing(shortestTimeout: Timing.recommendedTimeout)
+        settings.hasGuards = false
+        var run = SimulatedOperator(settings)
+        run.cluster.reachSteadyState()
+        #expect(run.run(.forgedRefusals).terms == 0)
+        let leaderlessTime = try #require(run.run(.kill).leaderlessTime)
+        #expect(leaderlessTime <= settings.failoverLimits(for: .kill).leaderlessTime)
+    }
+
+    @Test(
         "without probing, five peers replace a silent leader within 5 s, also with the lab's timeouts",
         arguments: [400, 600], [1, 50, 100])
     func labTimeouts(longest: Int, roundTrip: Int64) {

@@ -185,6 +185,18 @@ struct ConnectionRefusedTests {
         )
     }
 
+    @Test("after a false alarm, a connection-refused error counts once the leader is silent too")
+    func crashAfterFalseAlarm() {
+        var follower = Scenario.following(1, timing: Timing(shortestTimeout: .seconds(3)))
+        follower.step(.connectionRefused(by: 1))
+        follower.receive(.probeReply(5, isLeader: true), from: 1)
+        let suspicions = (1...4).map { _ in
+            follower.waitForDeadline()
+            return follower.step(.connectionRefused(by: 1)).observations
+        }
+        #expect(suspicions == [[], [], [], [.leaderSuspected(1, .refused)]])
+    }
+
     @Test(
         "a peer that is not first in the election order yields to a competing pre-vote request only once"
     )
