@@ -128,10 +128,19 @@ extension ClusterConfiguration {
             return "priority \(priority): \(ids.count == 1 ? "peer" : "peers") "
                 + ids.joined(separator: ", ")
         }
-        let consequence =
-            isPreempting
-            ? "the highest that is healthy leads" : "the highest that is healthy is elected"
-        return "\(groups.joined(separator: "; ")); \(consequence)"
+        return "\(groups.joined(separator: "; ")); \(effectOfPriorities)"
+    }
+
+    /// A random timeout knows no priorities, but a failback corrects its choice.
+    private var effectOfPriorities: String {
+        guard !isPreempting else { return "the highest that is healthy leads" }
+        return switch timing.failover {
+        case .fast: "the highest that is healthy is elected"
+        case .withoutProbing:
+            #"a hand-over goes to the highest, but with "probing": false, chance decides who replaces a silent leader"#
+        case .timeoutOnly:
+            #"a hand-over goes to the highest, but with "fastFailover": false, chance decides any other election"#
+        }
     }
 
     /// Returns a warning if the file says that unsigned datagrams are refused, although there is no

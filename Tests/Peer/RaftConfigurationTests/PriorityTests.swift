@@ -22,6 +22,18 @@ struct PriorityTests {
         #expect(configuration.membership == Membership([NodeID(1), NodeID(2)]))
     }
 
+    @Test(
+        "the summary says that chance decides if the followers wait for their timeouts",
+        arguments: [
+            ("", false), (#""fastFailover":false,"#, true), (#""probing":false,"#, true),
+            (#""probing":false,"preempt":true,"#, false),
+        ])
+    func summary(settings: String, isRandom: Bool) throws {
+        let line = try #require(try configuration(#","priority":2"#, settings).summary.last)
+        #expect(line.contains("chance decides") == isRandom)
+        #expect(line.contains("the highest that is healthy") != isRandom)
+    }
+
     @Test("priorities from 0 to 100 are accepted", arguments: [0, 1, 100])
     func priority(_ priority: Int) throws {
         let configuration = try configuration(#","priority":\#(priority)"#, #""preempt":true,"#)
