@@ -174,7 +174,7 @@ extension Timing {
         let longest = try bounds[1].milliseconds(
             in: UInt64(least.milliseconds)...UInt64(Self.longestTimeout.milliseconds),
             ifTooShort: "with less than 4/3 of the shortest timeout, peers would often time out "
-                + "together and split the vote",
+                + #"together and split the vote; to watch a tie, press "Split vote" in the playground"#,
             ifTooLong: "a failed leader has to be replaced within 5 s")
         self.init(
             heartbeatInterval: .milliseconds(heartbeat),

@@ -77,8 +77,10 @@ private let firstCluster = """
       raftctl state
       kill %1 %2 %3
 
-    "fastFailover": false lets random timeouts decide each election, as in the Raft
-    paper. Leave it out for a real service, which then moves in milliseconds.
+    "fastFailover": false lets random timeouts start each election, as in the Raft
+    paper. Leave it out for a real service, which then moves in milliseconds. Ties
+    end sooner than in the paper: of two peers that time out together, one
+    withdraws, and after a split vote, a candidate tries again in 10 to 40 ms.
     """
 
 let syntax = ProgramSyntax(

@@ -149,7 +149,8 @@ struct InvalidConfigurationTests {
                 "electionTimeoutMilliseconds", "[301,401]",
                 "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 402 to 5000, found "
                     + "401; with less than 4/3 of the shortest timeout, peers would often time out "
-                    + "together and split the vote"),
+                    + #"together and split the vote; to watch a tie, press "Split vote" in the playground"#
+            ),
             InvalidConfiguration(
                 "electionTimeoutMilliseconds", "[300,5001]",
                 "electionTimeoutMilliseconds[1]: expected \(milliseconds) from 400 to 5000, found "

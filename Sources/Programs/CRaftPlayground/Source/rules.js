@@ -34,7 +34,8 @@ const PLAYGROUND_RULES = {
   upToDate: "Figure 2, RequestVote: grant the vote only if the “candidate’s log is at least as up-to-date as "
     + "receiver’s log”.",
   splitVote: "Figure 2, Candidates: “If election timeout elapses: start new election”. The timeouts are random, so "
-    + "that a tie is unlikely to repeat (§5.2).",
+    + "that a tie is unlikely to repeat (§5.2). Unlike in the paper, a candidate that has lost waits only briefly, "
+    + "and of two peers that try again together, one withdraws.",
   noMajority: "Figure 2, Candidates: only “votes received from majority of servers” make a leader. The pre-vote is an "
     + "addition (Raft dissertation, §9.6).",
   preVote: "Not in Figure 2: the pre-vote is an addition (Raft dissertation, §9.6).",
