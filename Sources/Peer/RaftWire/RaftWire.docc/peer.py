@@ -72,7 +72,7 @@ class Peer:
         if args.get("preVote"):
             return {"term": self.term, "voteGranted": args["term"] > self.term and self.role != "leader", "preVote": True}
         is_granted = args["term"] == self.term and self.voted_for in (None, args["candidateId"])
-        if is_granted:
+        if is_granted and self.voted_for is None:
             self.voted_for = args["candidateId"]
             self.reset_timer()
             print(f"votes for peer {self.voted_for} in term {self.term}", flush=True)
