@@ -22,6 +22,9 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ImmutableWeakCaptures"),
 ]
 
+/// The flags that enable the SHA instructions of x86-64, and that do nothing for other processors.
+let shaFlags = ["-Xcc", "-Qunused-arguments", "-Xcc", "-Xarch_x86_64", "-Xcc", "-msha"]
+
 /// Returns the name of the target in a folder, such as `RaftWire` in `Peer/RaftWire`.
 func name(in folder: String) -> String { String(folder.split(separator: "/").last ?? "") }
 
@@ -65,16 +68,19 @@ let package = Package(
     ],
     targets: [
         module("Raft"),
-        module("Support/CRaftBytes"),
         module("Support/CRaftSystem"),
         module("Support/RaftAddress"),
         module("Support/RaftText"),
-        module("Support/RaftJSON", "CRaftBytes", "RaftText"),
+        module("Support/RaftChecksum"),
+        .target(
+            name: "RaftSHAInstructions", path: "Sources/Support/RaftSHAInstructions",
+            swiftSettings: strict + [.unsafeFlags(shaFlags)]),
+        module("Support/RaftJSON", "RaftText"),
         module("Support/RaftCommandLine", "RaftJSON", "RaftText"),
         module("Support/RaftHTTP", "Raft", "RaftText"),
         module("Support/RaftPOSIX", "CRaftSystem", "Raft", "RaftAddress"),
         module("Support/RaftHTTPSockets", "Raft", "RaftHTTP", "RaftPOSIX"),
-        module("Peer/RaftAuthentication", "CRaftBytes", "RaftText"),
+        module("Peer/RaftAuthentication", "RaftSHAInstructions", "RaftText"),
         module("Peer/RaftMembers", "Raft", "RaftAddress", "RaftText"),
         module(
             "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftJSON",
@@ -88,7 +94,7 @@ let package = Package(
             "RaftMembers",
             "RaftWire"
         ),
-        module("Peer/RaftStorage", "CRaftBytes", "Raft", "RaftPOSIX"),
+        module("Peer/RaftStorage", "Raft", "RaftChecksum", "RaftPOSIX"),
         module(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftServer", "RaftStorage", "RaftWire"),
@@ -190,7 +196,7 @@ let package = Package(
             "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
         tests(of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
-        tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
+        tests(of: "Peer/RaftStorage", "Raft", "RaftChecksum", "RaftPOSIX", "RaftStorage"),
         tests(
             of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftJSON", "RaftPOSIX", "RaftPeer",
             "RaftTesting", "RaftVerdict", "RaftWire"),
@@ -331,21 +337,22 @@ if isTestedCompiler && !isDependency && !isSet("RAFT_DEBUG") {
     }
 }
 
+/// The modules that handle every byte that a peer sends or saves, and that are quick to compile.
+let byteModules = ["RaftChecksum", "RaftJSON", "RaftSHAInstructions", "RaftText"]
+
 /// The modules that even a debug build optimizes.
 ///
-/// Without optimization, a peer would spend much of its time on the JSON of its datagrams, and
-/// those modules are quick to compile. `RAFT_OPTIMIZE=1 swift test` adds the modules in which the
-/// long tests spend their time.
+/// `RAFT_OPTIMIZE=1 swift test` adds the modules in which the long tests spend their time.
 let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
-        [
-            "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
-            "RaftService", "RaftText", "RaftVerdict", "RaftExploration", "RaftSimulation",
+        byteModules + [
+            "Raft", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer", "RaftService",
+            "RaftVerdict", "RaftExploration", "RaftSimulation",
         ]
-    } else if isDependency || isSet("RAFT_DEBUG") {
+    } else if isSet("RAFT_DEBUG") {
         []
     } else {
-        ["RaftJSON", "RaftText"]
+        byteModules
     }
 
 for target in package.targets where optimized.contains(target.name) {

@@ -33,7 +33,7 @@ refuse_import() {
 # The compiler checks imports between targets, but not those of the toolchain's modules.
 imports() {
     refuse_import '[A-Za-z_]+' Sources/Raft
-    refuse_import '[A-BD-QS-Za-z_][A-Za-z_]*|Raft([A-SU-Z][A-Za-z]*)?' Sources/Peer/RaftAuthentication # All but CRaftBytes and RaftText.
+    refuse_import '[A-QS-Za-z_][A-Za-z_]*|Raft([A-RU-Z][A-Za-z]*|S[a-z][A-Za-z]*)?' Sources/Peer/RaftAuthentication # All but RaftSHAInstructions and RaftText.
     refuse_import 'Glibc|Musl|CRaftSystem|Dispatch|Synchronization' Sources '^Sources/Support/Raft(POSIX|Address)/'
     refuse_import 'Foundation[A-Za-z]*|XCTest' Sources
     # The thread sanitizer crashes now and then on an empty value that generic code passes on.

@@ -1,24 +1,33 @@
-internal import CRaftBytes
-
 /// A strict Base64 encoder and decoder (RFC 4648, section 4).
 ///
-/// Vector instructions process most of the input if the processor has them, and portable Swift code
-/// processes the rest.
+/// Every log entry passes through here on its way to a follower. So the loops handle a whole group
+/// of three bytes and four characters at once, and check the bounds only before they begin.
 package enum Base64 {
     private static let alphabet = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
+    private static var padding: UInt8 { UInt8(ascii: "=") }
+
+    /// The two characters for each value of 12 bits, with the first one in the lower byte.
+    private static let pairs: [UInt16] = (0..<4_096).map { (bits: Int) -> UInt16 in
+        UInt16(alphabet[bits >> 6]) | UInt16(alphabet[bits & 63]) << 8
+    }
+
     /// The 6-bit value of each character, indexed by its byte.
     ///
-    /// A character that is not in the alphabet has the value 255.
-    private static let values: [UInt8] = {
-        var values = [UInt8](repeating: 255, count: 256)
-        for (value, character) in alphabet.enumerated() { values[Int(character)] = UInt8(value) }
+    /// A character that is not in the alphabet has all bits set.
+    private static let values: [UInt32] = {
+        var values = [UInt32](repeating: .max, count: 256)
+        for (value, character) in alphabet.enumerated() { values[Int(character)] = UInt32(value) }
         return values
     }()
 
     /// Encodes bytes as Base64, padded to a multiple of four characters.
-    package static func encode(_ bytes: [UInt8]) -> String { encode(bytes, isPortable: false) }
+    package static func encode(_ bytes: [UInt8]) -> String {
+        var text = [UInt8](repeating: 0, count: encodedLength(of: bytes))
+        unsafe text.withUnsafeMutableBufferPointer { unsafe writeEncoded(bytes, into: $0) }
+        return String(decoding: text, as: UTF8.self)
+    }
 
     /// Decodes a Base64 string, or returns `nil` unless the string is exactly what ``encode(_:)``
     /// would produce.
@@ -29,83 +38,72 @@ package enum Base64 {
 
     /// Decodes a JSON string that contains Base64, or returns `nil` if the Base64 is invalid.
     ///
-    /// `position` must point just past the opening quotation mark. On return, it points at the
-    /// closing one.
+    /// `position` must point just past the opening quotation mark. On return, it points past the
+    /// Base64, where the caller must find the closing one.
     package static func decodeJSONString(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
         let start = position
-        position = unsafe text.extracting(start...).withUnsafeBufferPointer {
-            unsafe start + cbytes_skip_to_quote($0.baseAddress, $0.count)
-        }
+        position = text.endOfPlainText(from: start)
         return decode(text.extracting(start..<position))
-    }
-
-    static func encode(_ bytes: [UInt8], isPortable: Bool) -> String {
-        var text = [UInt8](repeating: 0, count: encodedLength(of: bytes))
-        unsafe text.withUnsafeMutableBufferPointer {
-            unsafe writeEncoded(bytes, into: $0, isPortable: isPortable)
-        }
-        return String(decoding: text, as: UTF8.self)
     }
 
     /// Returns the number of characters that the given bytes take up in Base64.
     static func encodedLength(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
 
     /// Encodes bytes into a buffer of exactly `encodedLength(of:)` characters.
-    ///
-    /// If `isPortable` is true, no vector instructions are used.
-    static func writeEncoded(
-        _ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>, isPortable: Bool = false
-    ) {
+    static func writeEncoded(_ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>) {
         precondition(encodedLength(of: bytes) == text.count, "the text has room")
-        let done =
-            isPortable ? 0 : unsafe cbytes_encode_base64(bytes, bytes.count, text.baseAddress)
-        let alphabet = Self.alphabet
-        for start in stride(from: done, to: bytes.count, by: 3) {
-            let count = min(3, bytes.count - start)
-            var bits = 0
-            for index in 0..<3 {
-                bits = bits << 8 | (index < count ? Int(bytes[start + index]) : 0)
-            }
-            for index in 0..<4 {
-                unsafe text[start / 3 * 4 + index] =
-                    index <= count ? alphabet[bits &>> (18 - 6 * index) & 63] : UInt8(ascii: "=")
-            }
+        guard !bytes.isEmpty else { return }
+        let table = pairs
+        let pairs = table.span
+        func write(_ bits: UInt32, asGroup group: Int) {
+            let first = unsafe UInt32(pairs[unchecked: Int(bits >> 12 & 4_095)])
+            let second = unsafe UInt32(pairs[unchecked: Int(bits & 4_095)])
+            unsafe UnsafeMutableRawBufferPointer(text).storeBytes(
+                of: (first | second << 16).littleEndian, toByteOffset: group &* 4, as: UInt32.self)
         }
+        // A load takes four bytes, so it would reach beyond the last group.
+        let last = text.count / 4 - 1
+        let input = unsafe bytes.span.bytes
+        for group in 0..<last {
+            let word = unsafe input.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: group &* 3, as: UInt32.self)
+            write(word.bigEndian >> 8, asGroup: group)
+        }
+        let rest = bytes[(last * 3)...]
+        let missing = 3 - rest.count
+        write(rest.reduce(0) { $0 << 8 | UInt32($1) } << (8 * missing), asGroup: last)
+        for index in (text.count - missing)..<text.count { unsafe text[index] = padding }
     }
 
     /// Decodes Base64 characters, or returns `nil` if they are invalid.
-    ///
-    /// If `isPortable` is true, no vector instructions are used.
-    static func decode(_ text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
+    static func decode(_ text: Span<UInt8>) -> [UInt8]? {
         guard text.count.isMultiple(of: 4) else { return nil }
-        // With a capacity of 0, the initializer below would write to the empty array that all
-        // threads share.
         guard !text.isEmpty else { return [] }
-        var end = text.count
-        while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }
-        // The array can start uninitialized, because the vector code and the loop below write every
-        // byte.
-        var bytes = unsafe [UInt8](unsafeUninitializedCapacity: end * 3 / 4) { _, count in
-            count = end * 3 / 4
+        var missing = 0
+        while missing < 2, text[text.count - 1 - missing] == padding { missing += 1 }
+        let last = text.count / 4 - 1
+        var isValid = false
+        // A store writes four bytes, of which the next group overwrites one.
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: last * 3 + 4) { bytes, count in
+            let table = values
+            let values = table.span
+            var allBits: UInt32 = 0
+            func read(group: Int, characters: Int) -> UInt32 {
+                var bits: UInt32 = 0
+                for index in 0..<characters {
+                    let character = unsafe text[unchecked: group &* 4 &+ index]
+                    bits |= unsafe values[unchecked: Int(character)] &<< (18 &- 6 &* index)
+                }
+                unsafe UnsafeMutableRawBufferPointer(bytes).storeBytes(
+                    of: (bits << 8).bigEndian, toByteOffset: group &* 3, as: UInt32.self)
+                return bits
+            }
+            for group in 0..<last { allBits |= read(group: group, characters: 4) }
+            let lastBits = read(group: last, characters: 4 - missing)
+            // The bits of the last character that belong to no byte must be zero.
+            isValid = allBits | lastBits < 1 << 24 && lastBits.trailingZeroBitCount >= 8 * missing
+            count = last * 3 + 3 - missing
         }
-        let done = unsafe text.withUnsafeBufferPointer { text in
-            isPortable ? 0 : unsafe cbytes_decode_base64(text.baseAddress, end, &bytes)
-        }
-        let values = Self.values
-        var bits = 0
-        var next = done / 4 * 3
-        for index in done..<end {
-            let value = values[Int(text[index])]
-            guard value < 64 else { return nil }
-            bits = (bits << 6 | Int(value)) & 0xFFFF
-            // The second, third and fourth characters of a group each complete one byte.
-            let left = 6 - index % 4 * 2
-            guard left < 6 else { continue }
-            bytes[next] = UInt8(bits &>> left & 255)
-            next += 1
-        }
-        // The unused bits of the last character must be zero.
-        let isExact = bits & (1 << (2 * (text.count - end)) - 1) == 0
-        return isExact ? bytes : nil
+        return isValid ? bytes : nil
     }
 }

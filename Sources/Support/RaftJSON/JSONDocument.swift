@@ -82,7 +82,7 @@ package struct JSONDocument: Sendable {
                 let isMatch =
                     token.kind == .plainString
                     ? unsafe token.length == letters.count &+ 2
-                        && text.matches(letters, at: token.content.lowerBound)
+                        && text.matches(letters.span, at: token.content.lowerBound)
                     : decodedKeyEquals(name, token)
                 if isMatch { return ValueIndex(index: key + 1) }
                 key = tokens[key &+ 1].next

@@ -1,4 +1,3 @@
-internal import CRaftBytes
 internal import RaftText
 
 extension String {
@@ -57,11 +56,28 @@ extension Span<UInt8> {
     /// contain nothing else.
     @inline(__always)
     func endOfPlainText(from start: Int) -> Int {
-        var end = unsafe extracting(start...).withUnsafeBufferPointer {
-            unsafe start + cbytes_skip_plain_text($0.baseAddress, $0.count)
+        var end = start
+        while end + 8 <= count {
+            let marks = word(at: end).marksOfSpecialBytes
+            guard marks == 0 else { return end + marks.trailingZeroBitCount / 8 }
+            end += 8
         }
         while end < count, self[end].isPlainJSONText { end += 1 }
         return end
+    }
+}
+
+extension UInt64 {
+    /// Tests eight bytes at once, and sets the highest bit of the first that is not plain text.
+    ///
+    /// Each term sets that bit by an overflow. The carry may also mark bytes after the first.
+    @inline(__always)
+    fileprivate var marksOfSpecialBytes: UInt64 {
+        func each(_ byte: UInt8) -> UInt64 { 0x0101_0101_0101_0101 &* UInt64(byte) }
+        let unprintable = self | (self &+ each(1)) | (self &- each(UInt8(ascii: " ")))
+        let quotes = (self ^ each(UInt8(ascii: "\""))) &- each(1)
+        let backslashes = (self ^ each(UInt8(ascii: "\\"))) &- each(1)
+        return (unprintable | quotes | backslashes) & each(0x80)
     }
 }
 

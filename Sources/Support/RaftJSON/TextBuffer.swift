@@ -1,5 +1,3 @@
-internal import CRaftBytes
-
 /// A fast, append-only buffer for UTF-8 text.
 ///
 /// It escapes nothing, so the caller is responsible for the syntax.
@@ -89,23 +87,22 @@ package struct TextBuffer: Sendable {
 extension Span<UInt8> {
     /// Returns whether the given bytes appear at the given offset.
     package func matches(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
-        unsafe bytes.withUnsafeBufferPointer { unsafe matches($0, at: offset) }
+        guard offset >= 0, bytes.count <= count - offset else { return false }
+        var index = 0
+        while index + 8 <= bytes.count, word(at: offset + index) == bytes.word(at: index) {
+            index += 8
+        }
+        while index < bytes.count, self[offset + index] == bytes[index] { index += 1 }
+        return index == bytes.count
     }
 
     package func matches(_ word: StaticString, at offset: Int) -> Bool {
-        word.withUTF8Buffer { unsafe matches($0, at: offset) }
+        word.withUTF8Buffer { unsafe matches($0.span, at: offset) }
     }
 
+    /// Returns the eight bytes at this offset, with the first one in the lowest bits.
     @inline(__always)
-    func matches(_ bytes: UnsafeBufferPointer<UInt8>, at offset: Int) -> Bool {
-        guard offset >= 0, bytes.count <= count - offset else { return false }
-        guard let other = bytes.baseAddress, !bytes.isEmpty else { return true }
-        return unsafe self[offset] == other.pointee
-            && withUnsafeBufferPointer { own in
-                unsafe own.baseAddress.map {
-                    unsafe cbytes_are_equal($0 + offset, other, bytes.count)
-                }
-                    ?? false
-            }
+    func word(at offset: Int) -> UInt64 {
+        unsafe bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian
     }
 }

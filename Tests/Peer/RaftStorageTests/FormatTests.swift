@@ -1,4 +1,5 @@
 import Raft
+import RaftChecksum
 import Testing
 
 @testable import RaftStorage
@@ -16,16 +17,14 @@ struct FormatTests {
         #expect(Checksum.of([]) == 0)
     }
 
-    @Test(
-        "the hardware CRC instruction gives the same checksum as the portable code, at every length and offset"
-    )
-    func portableChecksum() {
+    @Test("a checksum is that of one byte after the other, at every length and offset")
+    func checksumInPieces() {
         let bytes = (0..<80).map { UInt8(truncatingIfNeeded: $0 &* 167) }
         for start in 0..<9 {
             for end in start...bytes.count {
                 let part = bytes[start..<end]
-                #expect(
-                    Checksum.of(part, after: 7) == Checksum.portableChecksum(of: part, after: 7))
+                let expected = part.reduce(7) { Checksum.of([$1], after: $0) }
+                #expect(Checksum.of(part, after: 7) == expected)
             }
         }
     }

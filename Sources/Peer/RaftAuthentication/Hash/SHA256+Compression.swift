@@ -1,18 +1,16 @@
-internal import CRaftBytes
+internal import RaftSHAInstructions
 
 // The compression function of SHA-256 (FIPS 180-4 §6.2.2).
 extension SHA256 {
     /// Mixes whole 64-byte blocks into the hash state, using the processor's SHA instructions if it
     /// has them.
     static func compress(_ blocks: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
-        let done = unsafe withUnsafeMutableBytes(of: &state) { state in
-            unsafe blocks.withUnsafeBufferPointer { blocks in
-                unsafe cbytes_compress_sha256(
-                    blocks.baseAddress, blocks.count,
-                    state.assumingMemoryBound(to: UInt32.self).baseAddress, constants)
+        #if arch(x86_64)
+            guard !SHAInstructions.areAvailable else {
+                return SHAInstructions.compress(unsafe blocks.bytes, &state, constants: constants)
             }
-        }
-        for start in stride(from: done, to: blocks.count, by: blockBytes) {
+        #endif
+        for start in stride(from: 0, to: blocks.count, by: blockBytes) {
             compressPortably(blocks.extracting(start..<(start + blockBytes)), &state)
         }
     }

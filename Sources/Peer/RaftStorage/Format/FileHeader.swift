@@ -1,4 +1,5 @@
 import Raft
+import RaftChecksum
 
 /// The first 96 bytes of every file in a data directory, which name the kind of file, its format
 /// version and its owner.

@@ -1,4 +1,5 @@
 import Raft
+import RaftChecksum
 
 /// The unit in which entries are appended to the file `log`.
 ///

@@ -1,4 +1,5 @@
 import Raft
+import RaftChecksum
 
 /// The format version, offsets and checksum that are needed to read and write the batches of a log
 /// file.
