@@ -62,8 +62,6 @@ extension RaftServer {
     mutating func countExpectedReplay() { counters.dropped[.replayed, default: 0] += 1 }
 
     /// Takes a datagram from its bytes to its receiver, or throws the reason for dropping it.
-    ///
-    /// A peer's message is admitted, observed, and then delivered to the Raft node.
     private mutating func processDatagram(
         _ incoming: IncomingDatagram, _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
@@ -76,9 +74,7 @@ extension RaftServer {
             let received = PeerMessage(
                 message: message, sender: from, sequence: sequence, configuration: configuration,
                 datagram: datagram)
-            guard try admit(received, &step) else { return nil }
-            observe(received, update, &step)
-            deliver(received, &step)
+            try processPeerMessage(received, update, &step)
             return nil
         case .record(let piece, let from, let to, let configuration):
             try admitRecordPiece(from: from, to: to, configuration, in: datagram, &step)

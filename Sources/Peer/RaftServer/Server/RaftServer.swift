@@ -17,8 +17,9 @@ internal import RaftWire
 /// 1. The host reads the datagram and adds it to the event loop, which starts a step.
 ///    ``handle(_:_:)`` passes the datagram through `receive` to `processDatagram`.
 /// 2. `processDatagram` checks the signature (`admitDatagram`), decodes the message, and checks
-///    the sender's address (`verifySender`). `admit` compares the two peers' settings and members,
-///    and `observe` records what a message says about the service, which here is nothing.
+///    the sender's address (`verifySender`). `recordSender` compares the two peers' settings and
+///    members, and `admits` decides that the node may see the message. `observe` records what it
+///    says about the service, which here is nothing.
 /// 3. `deliver` calls `stepNode`. In the Raft node, `dispatch` adopts term 5, and
 ///    `handleRequestVote` grants the vote. The node returns a `DurableChange` with the term and the
 ///    vote, and a reply.
