@@ -22,7 +22,7 @@ package struct AddressBook: Hashable, Sendable {
     package struct Entry: Hashable, Sendable {
         package let id: NodeID
 
-        /// The peer's disk id, which is `nil` for an older version that does not send one.
+        /// The peer's disk id, which is `nil` if the saved file has none.
         package let disk: UInt64?
 
         /// The host name and port as the cluster file spells them, such as `db2:7001`.
@@ -41,7 +41,7 @@ package struct AddressBook: Hashable, Sendable {
     /// The floating addresses of the cluster's service.
     package var floatingHosts: [SocketAddress.Host]
 
-    /// The peer that keeps this book, which is `nil` if an older version has saved it.
+    /// The peer that keeps this book, which is `nil` if the saved file names none.
     package var owner: NodeID?
 
     package private(set) var entries: [Entry] = []

@@ -20,7 +20,7 @@ package struct ConfigurationDigest: Hashable, Sendable {
 
     /// The disk id and the membership record version of the peer that sent this digest.
     ///
-    /// The value is `nil` if the sender runs an earlier release, or if the digest describes only a
+    /// The value is `nil` if the sender has no disk id, or if the digest describes only a
     /// file.
     package var membershipHeader: MembershipHeader?
 

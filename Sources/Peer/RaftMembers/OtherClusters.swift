@@ -7,8 +7,7 @@ package import RaftAddress
 extension MembersPolicy {
     /// What the policy knows about one foreign peer.
     struct ForeignPeerState: Hashable, Sendable {
-        /// The disk id and cluster id that the foreign peer reported, or `nil` if it runs an
-        /// earlier release.
+        /// The disk id and cluster id that the foreign peer reported, or `nil` if it sent none.
         var membershipHeader: MembershipHeader?
 
         /// The time until which the foreign peer is assumed to run at an address from the cluster

@@ -49,8 +49,6 @@ struct LogFile<Handle: File> {
     }
 
     /// Writes a snapshot and a log to an empty file, and waits until they are on the disk.
-    ///
-    /// A peer that has never had an entry keeps format version 1, which older releases can read.
     init(
         filling handle: Handle, with snapshot: Snapshot?, _ log: Log, after precedingBytes: Int,
         of owner: DataDirectoryOwner, freeBytes: Int?
@@ -58,16 +56,9 @@ struct LogFile<Handle: File> {
         self.handle = handle
         self.snapshot = snapshot
         self.log = log
-        let hasNeverHadEntries = log.last == .zero && precedingBytes <= FileHeader.size
-        var bytes: [UInt8]
-        if hasNeverHadEntries {
-            bytes = LogFileFormat(owner: owner).initialContents
-            layout = LogLayout(version1For: owner)
-        } else {
-            let header = LogLayout.encodeHeader(for: snapshot, after: precedingBytes, of: owner)
-            bytes = header.bytes
-            layout = header.layout
-        }
+        let header = LogLayout.encodeHeader(for: snapshot, after: precedingBytes, of: owner)
+        var bytes = header.bytes
+        layout = header.layout
         var written = 0
         // A snapshot can be as large as 64 MiB, so it is written directly instead of being copied
         // into `bytes`.
@@ -79,10 +70,8 @@ struct LogFile<Handle: File> {
         }
         LogBatch.appendBatches(log.entries, to: &bytes, after: written, layout)
         usedSize = written + bytes.count
-        capacity = usedSize
-        if layout.hasPreallocatedSpace {
-            capacity += Self.preallocationSize(forLogSize: usedSize, (freeBytes ?? .max) - usedSize)
-        }
+        capacity =
+            usedSize + Self.preallocationSize(forLogSize: usedSize, (freeBytes ?? .max) - usedSize)
         bytes.pad(to: capacity - written)
         try handle.write(bytes, at: written)
         try handle.flush()

@@ -52,9 +52,9 @@ struct StateFile<Handle: File> {
 struct StateRevision: Hashable {
     static let size = 184
 
-    /// The size in bytes of the fields that older releases know.
+    /// The size in bytes of the fields that every saved revision has.
     ///
-    /// Those releases fill the rest of the revision with zeros.
+    /// In a file from before 0.2.0, the rest of the revision is zeros.
     private static let originalSize = 160
 
     /// The number of revisions that were written before this one.
@@ -67,8 +67,7 @@ struct StateRevision: Hashable {
     /// How long the peer refuses to help elect another leader after it acknowledges the current
     /// one.
     ///
-    /// The value is `nil` if the duration is unknown. A downgrade cannot leave an outdated duration
-    /// here, because an older release zeroes this field whenever it starts.
+    /// The value is `nil` if the duration is unknown.
     var promiseDuration: Duration?
 
     /// The number of log bytes that had been flushed when this revision was written.
@@ -79,13 +78,12 @@ struct StateRevision: Hashable {
     /// The flushed size of the log in bytes, including its preallocated zeros and all earlier log
     /// files.
     ///
-    /// The value is zero if an older release wrote the revision.
+    /// The value is zero if the saved revision has none.
     var logSize = 0
 
     /// The random id of this data directory.
     ///
-    /// The value is `nil` if no id is saved. An older release erases the id, and a new one is then
-    /// drawn at the next start.
+    /// The value is `nil` if no id is saved. One is then drawn at the next start.
     var diskID: UInt64?
 
     var log: LogByteLengths { LogByteLengths(end: logEnd, size: max(logEnd, logSize)) }
@@ -107,7 +105,7 @@ struct StateRevision: Hashable {
         bytes.append(number: flags)
         bytes.append(number: UInt16(clamping: promiseDuration?.milliseconds ?? 0))
         bytes.appendChecksum()
-        // Each of these two fields has its own checksum. Older releases fill them with zeros.
+        // Each of these two fields has its own checksum, because a saved file may have zeros there.
         for number in [UInt64(logSize), diskID ?? 0] {
             var addition: [UInt8] = []
             addition.append(number: number)

@@ -87,7 +87,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         earlierPromise (info)
           The peer delays its vote, because a leader may rely on a longer election timeout.
         earlierVersion (error)
-          Another peer needs an upgrade before it can join. Fields: other.
+          Another peer is ignored, because its datagrams have no disk id. Fields: other.
         electionLost (info)
           The peer has lost an election. Fields: term.
         electionStarted (info)

@@ -398,9 +398,9 @@ extension Successors {
     /// A service that is warming up counts as cold here. `warming` stands for poor links instead,
     /// so that they rank before a failure.
     ///
-    /// When two peers campaign at once, the less fit one withdraws. Peers that run an earlier
-    /// version do not know this rule, so the vote can still be split. After a lost election, this
-    /// peer therefore reports the default fitness, and the order of the slots decides alone.
+    /// When two peers campaign at once, the less fit one withdraws. A peer that follows only
+    /// the paper does not know this rule, so the vote can still be split. After a lost election,
+    /// this peer therefore reports the default fitness, and the order of the slots decides alone.
     var advertisedFitness: Fitness {
         guard !own.hasLostElection else { return Fitness() }
         guard !own.isLastResort else { return Fitness(failure: .init(.drained)) }

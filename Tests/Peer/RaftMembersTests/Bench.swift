@@ -81,8 +81,9 @@ struct Bench {
         var digest = (file ?? self.file).digest(with: node.timing)
         digest.membershipHeader = node.membershipHeader
         digest.membershipHeader?.disk = disk ?? id
-        _ = policy.updateContact(NodeID(id), with: digest, at: Self.address(id), node, now)
-        policy.observeMessage(message, from: NodeID(id), digest.membershipHeader, node, now)
+        guard let header = digest.membershipHeader else { preconditionFailure("no disk id") }
+        _ = policy.updateContact(NodeID(id), with: digest, header, at: Self.address(id), node, now)
+        policy.observeMessage(message, from: NodeID(id), header, node, now)
         save(
             node.receiveMessage(
                 message, from: NodeID(id), digest.membershipHeader,

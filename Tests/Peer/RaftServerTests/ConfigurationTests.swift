@@ -31,7 +31,7 @@ struct ConfigurationTests {
             .requestVoteReply(RequestVote.Reply(term: Term(9), isGranted: true)),
             .appendEntries(
                 AppendEntries(term: Term(9), leader: NodeID(2), previous: .zero, commit: .zero)),
-            .appendEntriesReply(AppendEntries.Reply(term: Term(9), isSuccess: true)),
+            .appendEntriesReply(AppendEntries.Reply(term: Term(9), isSuccess: true, match: .zero)),
             .probe(Probe(term: Term(9))),
             .timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)),
         ]
@@ -50,7 +50,8 @@ struct ConfigurationTests {
         rig.lead()
         rig.run(for: .seconds(2)) { rig in
             for sent in rig.sent {
-                let reply = AppendEntries.Reply(term: rig.server.node.durable.term, isSuccess: true)
+                let reply = AppendEntries.Reply(
+                    term: rig.server.node.durable.term, isSuccess: true, match: .zero)
                 rig.hear(
                     .appendEntriesReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: Self.slower)
@@ -101,11 +102,27 @@ struct ConfigurationTests {
         #expect(rig.dropped(.otherConfiguration) == "0")
     }
 
-    @Test("a peer without a membership record accepts a message that has no configuration digest")
-    func earlierVersion() {
-        var rig = Rig(Self.fixed)
-        rig.heartbeat(from: 2, configuration: nil)
-        #expect(rig.server.node.leader == NodeID(2))
+    @Test(
+        "a message without a disk id is ignored, and the log says once which fields it lacks",
+        arguments: [Rig.settings(), Rig.settings().fixed], [false, true])
+    func senderWithoutDisk(_ settings: ServerSettings, hasDigest: Bool) throws {
+        var rig = Rig(settings)
+        func hear(_ message: Message) throws {
+            let datagram = Datagram.peer(
+                from: NodeID(2), to: NodeID(1), sequence: 7, message,
+                configuration: hasDigest ? settings.digest : nil)
+            let bytes = try Rig.codec.encode(datagram)
+            rig.take(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(2))))
+        }
+        let heartbeat = AppendEntries(
+            term: Term(5), leader: NodeID(2), previous: .zero, commit: .zero)
+        for _ in 1...2 { try hear(.appendEntries(heartbeat)) }
+        let lines = rig.messages(of: "earlierVersion")
+        let missing = hasDigest ? #"lack "disk";"# : #""layout" and "disk";"#
+        #expect(lines.map { $0.contains(missing) } == [true])
+        #expect(rig.server.node.leader == nil)
+        try hear(.probe(Probe(term: .zero)))
+        #expect(rig.sent.contains { $0.message.isReply }, "or it could bootstrap a second cluster")
     }
 
     @Test("peer messages and GetState replies carry the sender's configuration digest")

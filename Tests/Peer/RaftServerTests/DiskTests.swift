@@ -56,8 +56,9 @@ struct SnapshotScheduleTests {
     )
     func betweenLargeValues() {
         // These entries do not fit in a datagram, so the test passes the message in directly. Only
-        // a peer without a membership record accepts such a message.
+        // a peer without a disk id accepts such a message.
         var settings = Rig.settings().fixed
+        settings.disk = nil
         settings.snapshotThresholdBytes = 0
         var rig = Rig(settings, stateMachine: ByteBuffer())
         let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)

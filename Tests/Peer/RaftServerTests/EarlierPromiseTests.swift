@@ -77,10 +77,11 @@ struct EarlierPromiseTests {
     }
 
     @Test(
-        "hearing from a leader does not shorten a restarted peer's saved waiting period before it may vote"
+        "hearing from a leader does not shorten a restarted peer's waiting period before it may vote",
+        arguments: [3_000, nil]
     )
-    func savedDurationIsNotShortened() {
-        var rig = started(3_000)
+    func savedDurationIsNotShortened(saved: Int?) {
+        var rig = started(saved)
         for peer in UInt64(2)...3 { answer(&rig, as: peer) }
         rig.heartbeat(from: 2)
         #expect(rig.sent.contains { $0.message.isReply }, "it follows")
@@ -88,40 +89,6 @@ struct EarlierPromiseTests {
         #expect(rights(rig) == none)
         rig.hear(.probe(Probe(term: Term(5))), from: 3)
         #expect(!rig.sent.contains { $0.message.isReply })
-    }
-
-    @Test(
-        "a peer that does not know its previous election timeout may vote once it follows a leader with the same timing"
-    )
-    func leader() {
-        var rig = started(nil)
-        let slow = Timing(electionTimeout: .seconds(3) ... .seconds(5))
-        rig.heartbeat(from: 2, configuration: Rig.settings(timing: slow).digest)
-        rig.heartbeat(from: 2, term: 3)
-        rig.run(for: .seconds(1))
-        #expect(rights(rig) == none)
-        rig.heartbeat(from: 2)
-        #expect(savedDurations(rig) == [300])
-        rig.run(for: .milliseconds(300))
-        #expect(rights(rig) == all)
-    }
-
-    @Test(
-        "a peer that does not know its previous election timeout may vote once all other peers answer its probe",
-        // A peer that has a membership record and no leader keeps probing all members.
-        arguments: [(Rig.settings(), [UInt64(2), 3]), (Rig.settings().fixed, [3])])
-    func answers(_ settings: ServerSettings, askedAgain: [UInt64]) {
-        var rig = started(nil, settings)
-        answer(&rig, as: 3, asked: rig.now - .milliseconds(1))
-        answer(&rig, as: 2)
-        var asked: Set<UInt64> = []
-        rig.run(for: .milliseconds(400))
-        rig.run(for: .milliseconds(200)) { asked.formUnion($0.sent.map(\.to)) }
-        #expect(asked.sorted() == askedAgain)
-        #expect(rights(rig) == none)
-        answer(&rig, as: 3)
-        #expect(rights(rig) == all)
-        #expect(savedDurations(rig) == [300])
     }
 
     @Test(

@@ -9,13 +9,15 @@ extension Rig {
 
     /// Returns the configuration digest that another peer advertises.
     ///
-    /// If `file` has no membership header, the result gets one from peer 1's membership record, if
-    /// there is a record.
+    /// If `file` has no membership header, the result gets one from peer 1's membership record, or
+    /// just the disk id if there is no record.
     func advertisedConfiguration(of id: UInt64, with file: ConfigurationDigest = settings().digest)
         -> ConfigurationDigest
     {
         var file = file
-        file.membershipHeader = file.membershipHeader ?? server.peer.node.record?.header(of: id)
+        file.membershipHeader =
+            file.membershipHeader ?? server.peer.node.record?.header(of: id)
+            ?? MembershipHeader(disk: Self.disk(id))
         return file
     }
 }

@@ -97,7 +97,7 @@ struct CrashTests {
         let whole = SimulatedDisk()
         try incarnation(whole)
         #expect(try lastIndex(afterPowerCutOf: whole) == 2)
-        let call = try #require(whole.calls.firstIndex(of: "reserve log.new"))
+        let call = try #require(whole.calls.firstIndex(of: "reserve log"))
         let killed = SimulatedDisk(DiskImage(), (call + 1, .stop))
         try? incarnation(killed)
         let restarted = SimulatedDisk(killed.image)

@@ -41,7 +41,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
     static let all = [
         LogSample(
             "version 1",
-            (LogFileFormat(owner: owner).initialContents, LogLayout(version1For: owner)),
+            (FileHeader(kind: .log, owner: owner).encoded, LogLayout(version1For: owner)),
             after: .zero,
             room: 0),
         LogSample(

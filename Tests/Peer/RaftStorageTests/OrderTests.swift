@@ -29,24 +29,34 @@ struct OrderTests {
         #expect(try calls(vote, vote, save(entries: [], from: 1)) == once)
     }
 
-    // The simulated disk reports a file under the name it was created with.
     @Test("the state file is flushed before the log file is written")
     func stateFirst() throws {
         let first = save(.unlimited, term: 1, vote: 1, entries: [1])
         let second = save(.unlimited, term: 2, vote: 1, entries: [2], from: 2)
         let later = try calls(first, second).dropFirst(calls(first).count)
-        #expect(later == ["write state", "flush state", "write log.new", "flush log.new"])
+        #expect(later == ["write state", "flush state", "write log", "flush log"])
     }
 
-    @Test(
-        "saving the first log entry or a snapshot writes a new file, flushes it and renames it over the log",
-        arguments: [
-            save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
-        ])
-    func replacedLog(change: DurableChange) throws {
+    @Test("the first entry converts a log of version 1")
+    func firstEntryInVersion1() throws {
+        let made = SimulatedDisk()
+        _ = try made.readBack()
+        var image = made.image
+        let header = FileHeader(kind: .log, owner: owner).encoded
+        image.replace("\(path)/log", with: header)
+        image.replace("\(path)/state", with: StateFileFormat(owner: owner).initialContents)
+        let disk = SimulatedDisk(image)
+        #expect(disk.run([save(entries: [1], from: 1)]).error == nil)
+        #expect(disk.calls.contains("rename log.new"))
+        #expect(try SimulatedDisk(disk.image).readBack().log.last.index.number == 1)
+    }
+
+    @Test("saving a snapshot writes a new file, flushes it and renames it over the log")
+    func replacedLog() throws {
+        let change = save(snapshot(term: 1, index: 1, bytes: 9))
         // The snapshot's data is written separately, because joining it to the header would need a
         // copy.
-        let writes = Array(repeating: "write log.new", count: change.snapshot == nil ? 1 : 3)
+        let writes = Array(repeating: "write log.new", count: 3)
         #expect(
             try calls(change) == ["create log.new"] + writes + [
                 "flush log.new", "rename log.new", "flush directory", "write state", "flush state",

@@ -80,6 +80,18 @@ struct RepairTests {
         #expect(disk.calls.filter { call in writes.contains { call.hasPrefix($0) } } == [])
     }
 
+    @Test("a directory without a disk id gets one although its log is damaged, and stays damaged")
+    func newDiskID() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk(try damaged().image))
+        for newDisk: UInt64 in [8, 9] {
+            let storage = try DataDirectory.open(
+                path, of: owner, in: files, keepingDamagedLog: true, newDisk: newDisk)
+            let (diskID, isDamaged) = (storage.diskID, storage.logDamage != nil)
+            #expect(diskID == 8)
+            #expect(isDamaged)
+        }
+    }
+
     @Test("another peer's log file is refused instead of being treated as repairable damage")
     func foreign() {
         let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))

@@ -49,7 +49,7 @@ extension Example {
             #"{"v":1,"cluster":"demo","from":2,"to":1,"seq":18,"rpc":"AppendEntries","reply":{"term":3,"success":true}}"#,
             .peer(
                 from: NodeID(2), to: NodeID(1), sequence: 18,
-                .appendEntriesReply(.init(term: Term(3), isSuccess: true)))),
+                .appendEntriesReply(.init(term: Term(3), isSuccess: true, match: nil)))),
         Example(
             #"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":{"lease":false}}"#,
             .query(.state, sequence: 5)),
@@ -114,7 +114,9 @@ extension Example {
             "AppendEntries",
             #""reply":{"term":4,"success":false,"conflictIndex":3,"unwilling":true}"#,
             .appendEntriesReply(
-                .init(term: Term(4), isSuccess: false, conflict: LogIndex(3), isWilling: false))),
+                .init(
+                    term: Term(4), isSuccess: false, conflict: LogIndex(3), isWilling: false,
+                    match: nil))),
         peer("Probe", #""args":{"term":3}"#, .probe(.init(term: Term(3)))),
         peer(
             "Probe",

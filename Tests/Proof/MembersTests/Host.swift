@@ -52,8 +52,8 @@ final class Host {
         set { fixture.cluster.mount(newValue, at: index) }
     }
 
-    /// Whether the machine runs an earlier version, which has no disk id and no membership record.
-    var isEarlierVersion: Bool {
+    /// Whether the machine has no disk id, and so writes no membership record.
+    var lacksDiskID: Bool {
         get { directory.id == nil }
         set {
             let id = newValue ? nil : directory.id ?? fixture.cluster.newDiskID(at: index)

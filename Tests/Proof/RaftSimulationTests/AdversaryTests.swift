@@ -18,7 +18,7 @@ struct AdversaryTests {
             let envelope = Envelope(
                 to: NodeID(at: receiver), sequence: UInt64(number),
                 message: .appendEntries(request))
-            let bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: NodeID(at: sender))
+            let bytes = SimulationCodec.encodeWithoutDigests(envelope, from: NodeID(at: sender))
             return InFlightPacket(
                 sender: sender, receiver: receiver,
                 input: .datagram(IncomingDatagram(bytes, from: addresses[sender])),

@@ -7,12 +7,10 @@ import Testing
 @Suite("A service with lasting defects on some machines")
 struct DefectTests {
     @Test(
-        "peers find the one machine where the service works, provided that they report their failures",
-        arguments: [0, 3])
-    func third(oldPeers: Int) {
+        "peers find the one machine where the service works")
+    func third() {
         var settings = Settings(peers: 3, seed: 1)
         settings.hasGuards = true
-        settings.oldPeers = oldPeers
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
         var run = SimulatedOperator(settings)
         for index in 0..<2 {
@@ -21,7 +19,7 @@ struct DefectTests {
         }
         run.startWithoutFaults()
         run.verifyServiceSettlesOnWorkingMachine()
-        #expect(run.hasNoViolations == (oldPeers == 0))
+        #expect(run.hasNoViolations)
     }
 
     @Test(

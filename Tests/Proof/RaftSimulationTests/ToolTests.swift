@@ -77,17 +77,6 @@ struct ToolTests {
         }
     }
 
-    @Test(
-        "a run with a network attacker has no peers of an old version, because those do not sign datagrams"
-    )
-    func adversaryWithoutOldPeers() {
-        var settings = Settings(peers: 3, seed: 1)
-        settings.oldPeers = 2
-        settings.requireFault(.adversary)
-        #expect(settings.hasKeys)
-        #expect(settings.oldPeers == 0)
-    }
-
     @Test("a simulated clock deviates from true time by its drift rate")
     func clock() {
         let clock = SimulatedClock(reading: 5, partsPerMillion: 4_000)

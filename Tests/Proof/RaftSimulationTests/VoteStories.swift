@@ -46,7 +46,8 @@ struct VoteStories {
     func termInReply() {
         var cluster = threePeers()
         cluster.deliver(
-            .appendEntriesReply(AppendEntries.Reply(term: Term(9), isSuccess: false)), from: 2,
+            .appendEntriesReply(AppendEntries.Reply(term: Term(9), isSuccess: false, match: nil)),
+            from: 2,
             to: 1)
         cluster.run(for: .milliseconds(400))
         expect(

@@ -141,13 +141,13 @@ struct GivingWayTests {
         unableToVote.run(for: .seconds(6), answeredBy: [1], links: .good)
         unableToVote.reconfigure(.storage(.unwritable))
         var withAbstainingFollower = leader()
-        var abstention = AppendEntries.Reply(term: 5, isSuccess: true)
+        var abstention = AppendEntries.Reply(term: 5, isSuccess: true, match: .zero)
         abstention.links = .unknown
         abstention.canVote = false
         withAbstainingFollower.receive(.appendEntriesReply(abstention), from: 1)
         let leaders = [
             "two peers": leader([0, 1]), "only witnesses": leader(priorities: [1: 0, 2: 0]),
-            "poor links": leader(links: .poor), "earlier release": leader(links: nil),
+            "poor links": leader(links: .poor),
             "dead follower": withDeadFollower, "unable to vote": unableToVote,
             "silent follower": withSilentFollower, "abstaining follower": withAbstainingFollower,
         ]

@@ -68,46 +68,14 @@ struct LeasePromiseTests {
         #expect(remaining(at: 0) == 0)
     }
 
-    @Test("a longer saved timeout binds the peer until it has passed, whatever the others say")
+    @Test("a longer saved timeout binds the peer until it has passed")
     mutating func savedTimeout() {
         promise.restoreEarlierPromise(savedTimeout: .milliseconds(300), at: at(0), timing)
         #expect(!promise.hasEarlierPromise)
         promise.restoreEarlierPromise(savedTimeout: .seconds(3), at: at(0), timing)
-        promise.stopAssumingEarlierPromise()
-        let endings = [
-            promise.confirmTiming(of: 1, askedAt: at(1)),
-            promise.expireEarlierPromise(at: at(2_999)),
-        ]
-        #expect(endings == [false, false])
-        #expect(promise.knowsEarlierPromise && promise.deadline == at(3_000))
+        let hasExpiredEarly = promise.expireEarlierPromise(at: at(2_999))
+        #expect(!hasExpiredEarly && promise.earlierPromiseEnd == at(3_000))
         let hasExpired = promise.expireEarlierPromise(at: at(3_000))
         #expect(hasExpired && !promise.hasEarlierPromise)
-    }
-
-    @Test("an assumed promise ends when all other peers have answered a probe of this process")
-    mutating func assumedTimeout() {
-        promise.assumeEarlierPromise(asking: [1, 2], at: at(0), timing)
-        let endings = [
-            promise.confirmTiming(of: 1, askedAt: at(0)),
-            promise.confirmTiming(of: 1, askedAt: at(0)),
-            promise.confirmTiming(of: 2, askedAt: at(-1)),
-        ]
-        #expect(endings == [false, false, false])
-        #expect(promise.hasEarlierPromise && !promise.knowsEarlierPromise)
-        let probed = [24, 25, 26].map { promise.takeDueTimingProbes(at: at($0), timing) }
-        #expect(probed == [[], [2], []])
-        let hasEnded = promise.confirmTiming(of: 2, askedAt: at(25))
-        #expect(hasEnded && !promise.hasEarlierPromise)
-    }
-
-    @Test("a change of the members discards the confirmations, and a leader ends the assumption")
-    mutating func assumptionAfterChange() {
-        promise.assumeEarlierPromise(asking: [1, 2], at: at(0), timing)
-        _ = promise.confirmTiming(of: 1, askedAt: at(0))
-        promise.restartTimingProbes(asking: [1, 2, 3])
-        let probed = promise.takeDueTimingProbes(at: at(25), timing)
-        #expect(probed == [1, 2, 3])
-        promise.stopAssumingEarlierPromise()
-        #expect(promise.deadline == nil)
     }
 }

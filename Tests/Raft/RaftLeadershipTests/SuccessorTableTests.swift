@@ -121,7 +121,7 @@ struct SuccessorTableTests {
 
         Choice(.caretaker, "unchecked links", isChosen: false),
         Choice(.caretaker, "good links", Facts(id: 1, links: .good), isChosen: true),
-        Choice(.caretaker, "earlier version", Facts(id: 1, links: nil), isChosen: true),
+        Choice(.caretaker, "no report on its links", Facts(id: 1, links: nil), isChosen: true),
         Choice(
             .caretaker, "has waited", own: Own(id: 0, timeAsLeader: .milliseconds(600)),
             isChosen: true),

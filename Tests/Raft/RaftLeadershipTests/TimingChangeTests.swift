@@ -33,14 +33,15 @@ struct TimingChangeTests {
     }
 
     @Test(
-        "a peer that does not know its previous election timeout does not vote until all other peers have replied"
+        "a peer that does not know its previous election timeout waits for the longest one, even if all others reply"
     )
     func assumedTimeout() {
         var peer = Scenario()
         peer.restoreEarlierPromise(savedTimeout: nil)
-        peer.receive(.probeReply(5), from: 1)
+        for other: NodeID in [1, 2] { peer.receive(.probeReply(5), from: other) }
+        peer.wait(.milliseconds(3_332))
         #expect(peer.node.abstention == .earlierPromise)
-        peer.receive(.probeReply(5), from: 2)
+        peer.wait(.milliseconds(1))
         #expect(peer.node.abstention == nil)
     }
 

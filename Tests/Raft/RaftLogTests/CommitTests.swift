@@ -33,12 +33,12 @@ struct CommitTests {
         answerRound(of: &leader, by: [1, 2, 3, 4])
         leader.step(.proposed(command: [7]))
         leader.waitForDeadline()
-        #expect(leader.receive(.appended(true, 5), from: 3) == .nothing)
-        #expect(leader.receive(.appended(true, 5), from: 3) == .nothing, "counted once")
-        let outcome = leader.receive(.appended(true, 5), from: 1)
+        #expect(leader.receive(.appended(true, 5, match: 1), from: 3) == .nothing)
+        #expect(leader.receive(.appended(true, 5, match: 1), from: 3) == .nothing, "counted once")
+        let outcome = leader.receive(.appended(true, 5, match: 1), from: 1)
         let entry = LogEntry(term: 5, index: 1, command: [7])
         #expect(outcome == Outcome(observations: [.committed(1)], committed: [entry]))
-        #expect(leader.receive(.appended(true, 5), from: 2) == .nothing)
+        #expect(leader.receive(.appended(true, 5, match: 1), from: 2) == .nothing)
         let request = Message.append(5, by: 0, after: .at(1, term: 5), commit: 1, cause: .timeout)
         #expect(leader.waitForDeadline().messages(to: 1).map(\.withoutRoundTrip) == [request])
     }
@@ -46,12 +46,12 @@ struct CommitTests {
     @Test("pitfall 11: a leader does not commit an entry of an earlier term by counting replicas")
     func earlierTerm() {
         var leader = Scenario.leading(log: Log(terms: [1, 2, 4]))
-        #expect(leader.receive(.appended(true, 5), from: 1) == .nothing)
-        #expect(leader.receive(.appended(true, 5), from: 2) == .nothing)
+        #expect(leader.receive(.appended(true, 5, match: 3), from: 1) == .nothing)
+        #expect(leader.receive(.appended(true, 5, match: 3), from: 2) == .nothing)
         #expect(leader.node.commitIndex == 0)
         leader.step(.proposed(command: []))
         leader.waitForDeadline()
-        let outcome = leader.receive(.appended(true, 5), from: 1)
+        let outcome = leader.receive(.appended(true, 5, match: 4), from: 1)
         #expect(outcome.observations == [.committed(4)], "and with it all before it")
         #expect(outcome.committed == leader.node.log.entries)
     }
@@ -70,7 +70,7 @@ struct CommitTests {
     func earlierHeartbeat() {
         var leader = Scenario.leading()
         leader.step(.proposed(command: [7]))
-        #expect(leader.receive(.appended(true, 5), from: 1).committed == [])
+        #expect(leader.receive(.appended(true, 5, match: 0), from: 1).committed == [])
         #expect(leader.node.commitIndex == 0)
     }
 
@@ -101,9 +101,10 @@ struct CommitTests {
         answerRound(of: &leader, by: [1, 2, 3])
         leader.step(.proposed(command: [7]))
         leader.waitForDeadline()
-        #expect(leader.receive(.appended(true, 5), from: 1) == .nothing)
+        #expect(leader.receive(.appended(true, 5, match: 1), from: 1) == .nothing)
         #expect(leader.node.commitIndex == 0)
-        #expect(leader.receive(.appended(true, 5), from: 2).observations == [.committed(1)])
+        #expect(
+            leader.receive(.appended(true, 5, match: 1), from: 2).observations == [.committed(1)])
     }
 
     @Test(

@@ -188,7 +188,7 @@ struct AcknowledgementTests {
             #expect(receiveWithoutSaving(early, &follower).messages.isEmpty)
         }
         #expect(follower.timeUntilDeadline == .milliseconds(2))
-        let refusal = AppendEntries.Reply(term: 5, isSuccess: false, conflict: 2)
+        let refusal = AppendEntries.Reply(term: 5, isSuccess: false, conflict: 2, match: nil)
         #expect(
             follower.waitForDeadline().messages.map(\.message) == [.appendEntriesReply(refusal)])
         #expect(follower.timeUntilDeadline > .milliseconds(50))
@@ -212,7 +212,7 @@ struct AcknowledgementTests {
         var follower = Scenario.following(1)
         _ = receiveWithoutSaving(entries(1...2), &follower)
         let heartbeat = receiveWithoutSaving(entries(1...2), &follower)
-        #expect(heartbeat.messages.map(\.message) == [.appended(false, 5, conflict: 1)])
+        #expect(heartbeat.messages.map(\.message) == [.appended(false, 5)])
         #expect(follower.reportedMatch == 0)
         follower.now = follower.now + .milliseconds(50)
         let late = receiveWithoutSaving(entries(3...3, after: .at(2, term: 5)), &follower)

@@ -5,10 +5,8 @@ import Testing
 
 extension Probe.Reply {
     /// Returns the reply of a peer whose log ends at `index`.
-    ///
-    /// A peer that runs an earlier release has `isWhole: nil`.
     fileprivate static func upTo(
-        _ index: LogIndex, isWhole: Bool? = true, leads: Term? = nil, led: Term? = nil,
+        _ index: LogIndex, isWhole: Bool = true, leads: Term? = nil, led: Term? = nil,
         isEmpty: Bool = false, remembers: Bool = true
     ) -> Self {
         var reply = Self(
@@ -169,18 +167,6 @@ struct LogRepairTests {
         DamagedPeer().expect(
             [1: leader, 2: .upTo(0, isWhole: false, isEmpty: true)], waits: [2: .empty])
         DamagedPeer().expect([1: leader, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
-    }
-
-    @Test(
-        "a damaged log is kept until a member that runs an older release has caught up with the leader"
-    )
-    func earlierVersion() {
-        let old = Probe.Reply.upTo(9, isWhole: nil)
-        let leader = Probe.Reply.upTo(9, leads: 4)
-        DamagedPeer().expect([1: whole, 2: old], waits: [2: .leaderless])
-        DamagedPeer().expect([1: .upTo(9, leads: 3), 2: old], waits: [2: .leaderless])
-        DamagedPeer().expect([1: leader, 2: .upTo(8, isWhole: nil)], waits: [2: .incomplete])
-        DamagedPeer().expect([1: leader, 2: old])
     }
 
     @Test(

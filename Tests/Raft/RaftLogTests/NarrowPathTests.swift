@@ -29,21 +29,4 @@ struct NarrowPathTests {
         #expect(cluster.applied.count == writes)
         #expect(cluster.elections == 1)
     }
-
-    @Test(
-        "a leader does not mistake a heartbeat reply from an older release for an acknowledgement of a large entry",
-        arguments: [false, true])
-    func oldFollower(isSameInstant: Bool) {
-        var leader = Scenario.leading()
-        leader.receive(.appended(true, 5), from: 1)
-        let heartbeat = leader.node.deadline
-        leader.now = heartbeat - .milliseconds(isSameInstant ? 0 : 1)
-        leader.step(.proposed(command: long))
-        leader.now = heartbeat
-        leader.step(.clockAdvanced)
-        leader.now = heartbeat + .milliseconds(1)
-        #expect(leader.receive(.appended(true, 5), from: 1, asked: heartbeat).committed == [])
-        leader.waitForDeadline()
-        #expect(leader.receive(.appended(true, 5), from: 1).committed.count == 1)
-    }
 }

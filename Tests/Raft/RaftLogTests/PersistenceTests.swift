@@ -169,7 +169,7 @@ struct PersistenceTests {
             return try #require(outcome.saved)
         }
         for (write, isLast) in zip(writes, [false, false, true]) {
-            let reply = Message.appended(isLast, 7, conflict: isLast ? nil : 1)
+            let reply = Message.appended(isLast, 7)
             let outcome = follower.stepWithoutDisk(.persisted(write))
             #expect(outcome.messages == [Envelope(to: 3, sequence: 3, message: reply)])
             #expect(follower.reportedMatch == (isLast ? 1 : 0))
@@ -224,7 +224,8 @@ struct PersistenceTests {
 
     private func acknowledgement(by peer: NodeID, of leader: Scenario) -> Event {
         .received(
-            .appended(true, 5), from: peer, sequence: leader.node.sequenceNumber(at: leader.now))
+            .appended(true, 5, match: 1), from: peer,
+            sequence: leader.node.sequenceNumber(at: leader.now))
     }
 
     private func request(_ message: Message, of voter: Scenario) -> Event {

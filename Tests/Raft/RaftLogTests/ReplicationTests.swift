@@ -32,7 +32,7 @@ struct ReplicationTests {
             leader.receive(.appended(false, 5), from: 1)
             #expect(nextRequest(of: &leader) == append(after: previous))
         }
-        leader.receive(.appended(true, 5), from: 1)
+        leader.receive(.appended(true, 5, match: 3), from: 1)
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
@@ -65,21 +65,10 @@ struct ReplicationTests {
         let first = leader.now
         leader.receive(.appended(false, 5), from: 1)
         _ = nextRequest(of: &leader)
-        leader.receive(.appended(true, 5), from: 1)
+        leader.receive(.appended(true, 5, match: 3), from: 1)
         _ = nextRequest(of: &leader)
         leader.receive(.appended(false, 5), from: 1, asked: first)
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
-    }
-
-    @Test("a success reply to an earlier request does not acknowledge a later one")
-    func lateSuccess() {
-        var leader = Scenario.leading(log: Self.log)
-        let first = leader.now
-        leader.now = leader.now + .milliseconds(1)
-        leader.receive(.appended(false, 5), from: 1, asked: first)
-        _ = nextRequest(of: &leader)
-        leader.receive(.appended(true, 5), from: 1, asked: first)
-        #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
     }
 
     @Test(
@@ -100,7 +89,7 @@ struct ReplicationTests {
         leader.receive(.appended(false, 5), from: 1)
         for _ in 0..<50 {
             #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
-            leader.receive(.appended(true, 5), from: 2)
+            leader.receive(.appended(true, 5, match: 3), from: 2)
         }
     }
 
@@ -111,7 +100,7 @@ struct ReplicationTests {
         _ = nextRequest(of: &leader)
         let first = leader.now
         _ = nextRequest(of: &leader)
-        leader.receive(.appended(true, 5), from: 1, asked: first)
+        leader.receive(.appended(true, 5, match: 3), from: 1, asked: first)
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 

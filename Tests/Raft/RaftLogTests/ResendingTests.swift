@@ -25,10 +25,8 @@ struct ResendingTests {
         "a leader sends a follower only one request when a heartbeat and a resend are due at the same instant"
     )
     func sameInstant() {
-        // A follower on an earlier release identifies the request that it answers only by its send
-        // time.
         var leader = Scenario.leading()
-        leader.receive(.appended(true, 5), from: 1)
+        leader.receive(.appended(true, 5, match: 0), from: 1)
         for _ in 1...2 { leader.step(.proposed(command: [1])) }
         let sent = leader.wait(.milliseconds(110)).messages(to: 1).map { message in
             if case .appendEntries(let request) = message { request.entries.count } else { 0 }
@@ -36,27 +34,17 @@ struct ResendingTests {
         #expect(sent == [2])
     }
 
-    @Test(
-        "an ambiguous acknowledgement from a follower on an older release commits nothing"
-    )
-    func ambiguousReply() {
+    @Test("a success without a match index commits nothing, and is not answered with a resend")
+    func successWithoutMatch() {
         var leader = Scenario.leading()
-        leader.wait(.milliseconds(1))
-        leader.receive(.appended(true, 5), from: 1)
-        leader.wait(.milliseconds(1))
+        leader.receive(.appended(true, 5, match: 0), from: 1)
         leader.step(.proposed(command: [1]))
         leader.wait(.milliseconds(10))
-        let first = leader.now
-        leader.step(.proposed(command: [2]))
-        // A heartbeat repeats the first entry. In the same instant, the reply for that entry
-        // arrives and the second entry is sent.
-        #expect(leader.wait(.milliseconds(100)).messages(to: 1).count == 1)
-        #expect(leader.receive(.appended(true, 5), from: 1, asked: first).committed.count == 1)
-        let shared = leader.now
-        leader.wait(.milliseconds(1))
-        #expect(leader.receive(.appended(true, 5), from: 1, asked: shared).committed == [])
-        leader.wait(.milliseconds(10))
-        #expect(leader.receive(.appended(true, 5), from: 1).committed.count == 1)
+        let reply = AppendEntries.Reply(term: 5, isSuccess: true, match: nil)
+        let outcome = leader.receive(.appendEntriesReply(reply), from: 1)
+        #expect(outcome.committed == [])
+        #expect(outcome.messages(to: 1) == [])
+        #expect(leader.receive(.appended(true, 5, match: 1), from: 1).committed.count == 1)
     }
 
     @Test("a vote counts whether it answers the original request or a retry")

@@ -117,16 +117,23 @@ struct SnapshotTests {
         deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
         leader.step(.snapshotTaken(snapshot))
         #expect(leader.node.log.base == snapshot.last)
-        #expect(deliver(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
         #expect(
-            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, conflict: 1, match: nil), 1, &leader) == [
+                0..<462
+            ])
+        #expect(
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 462), 1, &leader)
                 == [462..<924, 924..<1_000])
         #expect(
-            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 462), 1, &leader)
                 == [462..<924], "the second piece was lost")
         #expect(
-            deliver(.init(term: 5, isSuccess: false, received: 924), 1, &leader) == [924..<1_000])
-        #expect(deliver(.init(term: 5, isSuccess: false, received: 1_000), 1, &leader) == [])
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 924), 1, &leader) == [
+                924..<1_000
+            ])
+        #expect(
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 1_000), 1, &leader) == []
+        )
         #expect(deliver(.init(term: 5, isSuccess: true, match: 3), 1, &leader) == [])
         #expect(leader.node.matchIndices.first == 3)
     }
@@ -138,7 +145,10 @@ struct SnapshotTests {
         leader.now = leader.now + .seconds(1)
         deliver(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
         leader.step(.snapshotTaken(snapshot))
-        #expect(deliver(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
+        #expect(
+            deliver(.init(term: 5, isSuccess: false, conflict: 1, match: nil), 1, &leader) == [
+                0..<462
+            ])
         return leader
     }
 
@@ -163,7 +173,9 @@ struct SnapshotTests {
     func outdated(hasPart: Bool, isContinued: Bool, expected: LogIndex) {
         var leader = sending()
         let present = Event.snapshotTaken(Snapshot(last: .at(5, term: 5), data: snapshot.data))
-        if hasPart { deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader) }
+        if hasPart {
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 462), 1, &leader)
+        }
         if isContinued { leader.stepWithoutDisk(present) }
         for _ in 0..<5 { _ = nextSnapshot(of: &leader) }
         leader.stepWithoutDisk(present)
@@ -180,7 +192,7 @@ struct SnapshotTests {
         leader.step(.snapshotTaken(Snapshot(last: .at(5, term: 5), data: [1])))
         #expect(leader.node.log.base.index == 5)
         #expect(
-            deliver(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+            deliver(.init(term: 5, isSuccess: false, match: nil, received: 462), 1, &leader)
                 == [462..<924, 924..<1_000])
     }
 

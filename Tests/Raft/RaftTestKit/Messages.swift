@@ -44,13 +44,15 @@ extension Message {
                 cause: cause, roundTrip: roundTrip))
     }
 
-    /// Returns a reply to an AppendEntries request.
+    /// Returns a reply to an AppendEntries request, which has `match` only if it is a success.
     static func appended(
-        _ isSuccess: Bool, _ term: Term, conflict: LogIndex? = nil, isWilling: Bool = true
+        _ isSuccess: Bool, _ term: Term, conflict: LogIndex? = nil, isWilling: Bool = true,
+        match: LogIndex = 0
     ) -> Message {
         .appendEntriesReply(
             AppendEntries.Reply(
-                term: term, isSuccess: isSuccess, conflict: conflict, isWilling: isWilling))
+                term: term, isSuccess: isSuccess, conflict: conflict, isWilling: isWilling,
+                match: isSuccess ? match : nil))
     }
 
     static func probe(_ term: Term, isLeaderLate: Bool = false) -> Message {

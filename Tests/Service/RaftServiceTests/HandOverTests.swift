@@ -97,22 +97,6 @@ struct HandOverTests {
     }
 
     @Test(
-        "a leader that hears no replies waits for its service to stop before it hands over"
-    )
-    func deafLeader() {
-        var rig = leader()
-        rig.leadOn(for: .milliseconds(300))
-        var messages: [Message] = []
-        rig.run(for: .milliseconds(400)) { rig in messages += rig.sent.map(\.message) }
-        #expect(
-            rig.messages(of: "givesWay")
-                == ["hands over to peer 2: no peer answers this one any longer"])
-        #expect(!messages.contains(where: isTimeoutNow))
-        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .lease))))
-        #expect(rig.sent.filter { isTimeoutNow($0.message) }.map(\.to) == [2])
-    }
-
-    @Test(
         "a drained leader keeps leading and running its service while no follower is willing to lead"
     )
     func nobodyElse() {

@@ -19,8 +19,7 @@ struct InterruptionTests {
         rig.take(.commandEnded(143, .lease))
         #expect(rig.state()?.command?.interruptions == 1)
         #expect(rig.state()?.command?.suggestedElectionTimeout == nil)
-        // The leader's attempt to hand over fails, and it is elected again after about 0.6 s of
-        // silence.
+        // The leader gives way, nobody else takes over, and it is elected again.
         rig.leadOn(for: .seconds(1))
         let report = rig.server.makeStateReport(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)

@@ -17,7 +17,7 @@ struct LastWillSigningTests {
         keyed.rig.lead()
         #expect(keyed.lastWillVersions(to: 2) == [], "no signature would be believed yet")
         let reply = Message.appendEntriesReply(
-            .init(term: keyed.rig.server.node.durable.term, isSuccess: true))
+            .init(term: keyed.rig.server.node.durable.term, isSuccess: true, match: .zero))
         keyed.converse(keyed.signed(reply, from: 2), with: 2)
         let first = keyed.lastWillVersions(to: 2)
         #expect(first.count >= 2)
@@ -40,7 +40,7 @@ struct LastWillSigningTests {
         var keyed = KeyedRig(.accepted)
         keyed.rig.lead()
         let reply = Message.appendEntriesReply(
-            .init(term: keyed.rig.server.node.durable.term, isSuccess: true))
+            .init(term: keyed.rig.server.node.durable.term, isSuccess: true, match: .zero))
         keyed.converse(keyed.signed(reply, from: 2), with: 2)
         let count = keyed.rig.wills.count
         keyed.rig.take(.keysRead(.test(1, 2)))

@@ -187,7 +187,8 @@ struct LastWillTests {
                 underWay.append((rig.now + roundTrip, sent))
             }
             for (due, sent) in underWay where due <= rig.now {
-                let reply = AppendEntries.Reply(term: rig.server.node.durable.term, isSuccess: true)
+                let reply = AppendEntries.Reply(
+                    term: rig.server.node.durable.term, isSuccess: true, match: .zero)
                 rig.hear(.appendEntriesReply(reply), from: sent.to, sequence: sent.sequence)
             }
             underWay.removeAll { $0.due <= rig.now }

@@ -386,9 +386,9 @@ extension RunEnd {
             history: requested at 1603 ms
             metrics: exits 0, interruptions 0, status 0
             info: app exited with status 0 (SIGTERM sent)
-            --on-exit restart: hands over
-            --on-exit resign: hands over
-            --on-exit exit: hands over
+            --on-exit restart: nothing
+            --on-exit resign: nothing
+            --on-exit exit: nothing
             """),
     ]
 
@@ -456,13 +456,13 @@ extension RunEnd {
             [.runs(1), .leaseRunsOut, .ends(.itself, .status(3))],
             """
             report: backingOff for 0 ms, exits 1, status 3
-            health: failed runs 1, failed on [1], ranks as a failed run
+            health: failed runs 1, failed on [], ranks as a failed run
             history: silent at 1877 ms
             metrics: exits 1, interruptions 0, status 3
             warning: app exited with status 3; restarting in 100 ms
-            --on-exit restart: backoff 100 ms
-            --on-exit resign: backoff 100 ms, hands over, no failback for 10000 ms
-            --on-exit exit: hands over, exits with 3
+            --on-exit restart: nothing
+            --on-exit resign: no failback for 10000 ms
+            --on-exit exit: exits with 3
             """),
         RunEnd(
             "the service is killed at the end of the lease",
@@ -473,9 +473,9 @@ extension RunEnd {
             history: silent at 1603 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app was ended by signal 9; restarting in 100 ms
-            --on-exit restart: backoff 100 ms
-            --on-exit resign: backoff 100 ms
-            --on-exit exit: backoff 100 ms
+            --on-exit restart: nothing
+            --on-exit resign: nothing
+            --on-exit exit: nothing
             """),
         RunEnd(
             "a stop is ordered at the end of the lease",
@@ -486,9 +486,9 @@ extension RunEnd {
             history: silent at 1603 ms
             metrics: exits 0, interruptions 1, status 0
             info: app exited with status 0 (SIGTERM sent)
-            --on-exit restart: hands over
-            --on-exit resign: hands over
-            --on-exit exit: hands over
+            --on-exit restart: nothing
+            --on-exit resign: nothing
+            --on-exit exit: nothing
             """),
         RunEnd(
             "a stop at the end of the lease takes a kill",
@@ -499,9 +499,9 @@ extension RunEnd {
             history: silent at 1603 ms
             metrics: exits 0, interruptions 1, status 137
             info: app was ended by signal 9
-            --on-exit restart: hands over
-            --on-exit resign: hands over
-            --on-exit exit: hands over
+            --on-exit restart: nothing
+            --on-exit resign: nothing
+            --on-exit exit: nothing
             """),
     ]
 
@@ -558,9 +558,9 @@ extension RunEnd {
             history: silent at 1603 ms
             metrics: exits 1, interruptions 1, status 137
             warning: app ended because raftd's guard process was killed; restarting in 100 ms
-            --on-exit restart: backoff 100 ms
-            --on-exit resign: backoff 100 ms
-            --on-exit exit: backoff 100 ms
+            --on-exit restart: nothing
+            --on-exit resign: nothing
+            --on-exit exit: nothing
             """),
         RunEnd(
             "the guard dies, and the clean-up is pending", of: .withCleanup,

@@ -27,7 +27,7 @@ struct RunEnd: Sendable, CustomTestStringConvertible {
         case guardCannotStart
         case transferIsRequested
         case pause
-        /// The machine is frozen until 1 ms before the end of the lease.
+        /// The machine is frozen until 1 ms before the end of the lease, so the leader gives way.
         case leaseRunsOut
     }
 

@@ -112,18 +112,6 @@ struct ClusterDetectionTests {
         }
     }
 
-    @Test("an upgrade is the last one only if all peers answer, and have no record yet")
-    func lastUpgrade() throws {
-        func keepOneOldPeer(_ reports: inout [StateReport]) {
-            reports.changeAll { $0.configuration?.membershipHeader = MembershipHeader(disk: 9) }
-            reports[1].downgrade(to: nil)
-        }
-        let members = Question(findings: \.membershipFindings)
-        try members.gives("lastUpgrade 2", after: keepOneOldPeer)
-        try members.gives("", silent: [3], after: keepOneOldPeer)
-        try members.gives("") { $0[1].downgrade() }
-    }
-
     @Test("the client's file is called outdated only if no member has it, and there is a leader")
     func removal() throws {
         func removePeer3(_ reports: inout [StateReport]) {
@@ -164,7 +152,7 @@ struct ClusterDetectionTests {
     @Test("a peer is not ready for the first reason that keeps the cluster from relying on it")
     func readiness() throws {
         let reason = Question(text: { view in view.reasonNotReady(view.peers[2]).map { "\($0)" } })
-        try reason.gives("outdatedRelease") { $0[2].downgrade() }
+        try reason.gives("noDiskID") { $0[2].downgrade() }
         try reason.gives("") {
             $0[2].downgrade(to: nil)
             $0[2].isShortened = true

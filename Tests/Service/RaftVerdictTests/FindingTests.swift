@@ -241,9 +241,9 @@ struct FindingTests {
     }
 
     @Test(
-        "a peer whose release is too old to join the cluster is reported, and does not add to the fault tolerance"
+        "a peer that sends no disk id is reported, and does not add to the fault tolerance"
     )
-    func earlierVersion() throws {
+    func withoutDiskID() throws {
         let view = try servingView { reports in
             reports[2].version = "0.2.0"
             reports[2].members = []
@@ -252,25 +252,8 @@ struct FindingTests {
         #expect(view.sparePeerCount == 0)
         #expect(checkAndReadiness(view) == [false, false])
         #expect(
-            view.verdict.description.contains("; peer 3 runs an earlier version, which cannot join")
+            view.verdict.description.contains(#"; peer 3 reports no "disk", without"#)
         )
-    }
-
-    @Test(
-        "before the last peer is upgraded, the health verdict warns that the upgrade cannot be undone",
-        arguments: 1...2)
-    func lastUpgrade(earlier: Int) throws {
-        let view = try servingView { reports in
-            for index in reports.indices {
-                reports[index].members = []
-                reports[index].configuration?.membershipHeader =
-                    index < earlier ? nil : MembershipHeader(disk: 9)
-                if index < earlier { reports[index].version = "0.2.0" }
-            }
-        }
-        #expect(checkAndReadiness(view) == [true, true])
-        #expect(
-            view.texts.count { $0.contains("no way back") } == (earlier == 1 ? 1 : 0))
     }
 
     private func versions(_ peers: String?..., client: String) throws -> ClusterView {

@@ -191,7 +191,7 @@ private let pinnedStrings: [Strings] = [
             "interrupted", "successorsDrained", "drained", "noSpare", "storeFilling", "sharedHost",
             "noKey", "acceptsUnsigned",
             "otherVersion",
-            "failbackDue", "failbackBlocked", "notReady", "pathsUntried", "lastUpgrade",
+            "failbackDue", "failbackBlocked", "notReady", "pathsUntried",
             "mixedBootstrap", "mixedStandbys",
             "mayEscape", "unsignedWithoutKeys", "evenNumber", "singlePeer",
         ]),

@@ -1,9 +1,6 @@
 /// Encodes and decodes the file `identity`, which names the peer that owns the directory.
 ///
-/// From format version 2 on, the file also holds the membership record.
-///
-/// An older release would ignore that record and take the members from the cluster file, so it must
-/// not open such a directory. The higher version number makes it refuse. A single rename saves the
+/// From format version 2 on, the file also holds the membership record. A single rename saves the
 /// version and the record together.
 struct IdentityFileFormat {
     let owner: DataDirectoryOwner

@@ -29,7 +29,7 @@ struct LogFileFormat {
     let owner: DataDirectoryOwner
 
     /// The contents of the file `log` for a peer that has never run.
-    var initialContents: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
+    var initialContents: [UInt8] { LogLayout.encodeHeader(for: nil, after: 0, of: owner).bytes }
 
     /// The artificial byte position at which a backup (`log.replaced`) begins.
     ///

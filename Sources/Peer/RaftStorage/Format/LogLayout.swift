@@ -4,9 +4,8 @@ import RaftChecksum
 /// The format version, offsets and checksum that are needed to read and write the batches of a log
 /// file.
 ///
-/// The file begins with a file header. From format version 2 on, a snapshot follows the header. A
-/// cluster that only elects leaders and never has an entry keeps version 1, which older releases
-/// can read.
+/// The file begins with a file header. From format version 2 on, a snapshot follows the header.
+/// A file of version 1 is still read, and the first new entry replaces it with one of version 2.
 struct LogLayout: Hashable {
     /// The size in bytes of the fields between the file header and the snapshot's data.
     static let snapshotHeaderSize = 36

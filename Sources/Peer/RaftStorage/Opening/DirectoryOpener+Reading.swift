@@ -19,6 +19,14 @@ extension DirectoryOpener {
             log = try recoverLog(newest)
         } catch {
             guard keepingDamagedLog, error.isLogDamage else { throw error }
+            // The other peers would ignore a peer without a disk id, also after its repair.
+            if newest.diskID == nil, newDisk != nil {
+                try withStorageErrors { () throws(SystemError) in
+                    try stateFile.writeRevision(
+                        newest.state, isDrained: newest.isDrained, newDisk: newDisk, log: newest.log
+                    )
+                }
+            }
             return DataDirectory(
                 self, record, state: stateFile, log: nil, logDamage: error, repairs: repairs)
         }

@@ -2,9 +2,8 @@ internal import Raft
 
 /// The test of `raftsim --combined`: giving way must never make things worse.
 ///
-/// Two clusters go through the same `FaultCombination`. In one of them no leader gives way, as in
-/// version 0.5.0. The clients of the other one must not be without a working service for much
-/// longer.
+/// Two clusters go through the same `FaultCombination`. In one of them no leader gives way. The
+/// clients of the other one must not be without a working service for much longer.
 ///
 /// Elections and lost datagrams are random, so one round proves little. If the first round looks
 /// worse, the faults are played again at slightly later moments. That goes on until as many rounds

@@ -67,7 +67,7 @@ struct Adversary: Sendable {
         let envelope = Envelope(
             to: NodeID(at: packet.receiver), sequence: packet.envelope?.sequence ?? 0,
             message: generator.pick(messages))
-        return SimulationCodec.encodeInLegacyFormat(envelope, from: sender)
+        return SimulationCodec.encodeWithoutDigests(envelope, from: sender)
     }
 
     private func pickCapturedPacket(_ generator: inout SeededGenerator) -> InFlightPacket? {

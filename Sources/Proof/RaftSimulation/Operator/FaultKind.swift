@@ -99,8 +99,8 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     /// A rolling restart changes the timing settings, such as the election timeout, on all
     /// machines.
     ///
-    /// Some machines also lose the saved copy of their previous election timeout, as if they had
-    /// been running an earlier release.
+    /// Some machines also lose the saved copy of their previous election timeout, which a data
+    /// directory from before 0.2.0 lacks.
     case timingChange = "timing-change"
 
     package var description: String { rawValue }

@@ -129,7 +129,7 @@ extension SimulatedOperator {
         ]
         let envelope = Envelope(
             to: NodeID(at: victim), sequence: 1, message: generator.pick(messages))
-        let bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: id)
+        let bytes = SimulationCodec.encodeWithoutDigests(envelope, from: id)
         let foreignAddress = SocketAddress(
             .ipv4(0xC0A8_0100 | UInt32(generator.number(below: 256))), port: 7_001)
         switch generator.number(below: 4) {
@@ -141,7 +141,7 @@ extension SimulatedOperator {
             let speaker = (other + 1) % peers.count
             return IncomingDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
-            let foreign = SimulationCodec.encodeInLegacyFormat(
+            let foreign = SimulationCodec.encodeWithoutDigests(
                 envelope, from: id, in: SimulationCodec.clusterName + "2")
             return IncomingDatagram(foreign, from: cluster.network.addresses[other])
         case _:

@@ -194,7 +194,7 @@ extension ScriptedCluster {
         let sequence = node(receiver).sequenceNumber(
             at: cluster.localTime(of: machineIndex(of: receiver)))
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
-        let bytes = SimulationCodec.encodeInLegacyFormat(envelope, from: id(sender))
+        let bytes = SimulationCodec.encodeWithoutDigests(envelope, from: id(sender))
         let source = cluster.network.addresses[machineIndex(of: sender)]
         cluster.handle(
             .datagram(IncomingDatagram(bytes, from: source)), at: machineIndex(of: receiver))

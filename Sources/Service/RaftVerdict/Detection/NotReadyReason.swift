@@ -12,7 +12,7 @@ enum NotReadyReason {
     /// The peer did not reply to the client.
     case unreachable
     /// The peer's release is too old to use the cluster's membership record.
-    case outdatedRelease
+    case noDiskID
     /// The peer's disk is full, hung, read-only or otherwise unwritable.
     case diskNotWritable
     /// The peer must not vote yet, for example because its disk was replaced.
@@ -46,7 +46,7 @@ enum NotReadyReason {
     var sentence: String {
         switch self {
         case .unreachable: "it does not answer"
-        case .outdatedRelease: "it runs an earlier version"
+        case .noDiskID: "it sends no disk id"
         case .diskNotWritable: "its disk takes no writes"
         case .notAllowedToVote: "it may not vote yet"
         case .notFollowingAgreedLeader: "it does not follow an agreed leader"

@@ -22,17 +22,17 @@ extension StoryTests {
     }
 
     @Test(
-        "new peers do not bootstrap a cluster while a member that runs an earlier version answers them"
+        "new peers do not bootstrap a cluster while a member without a disk id answers them"
     )
     func newcomersBeforeUpgrade() throws {
-        world.install(one, on: 1).isEarlierVersion = true
+        world.install(one, on: 1).lacksDiskID = true
         world.start([1], with: one)
         expectWrites()
         world.start([2, 3], with: three)
         world.run(for: .seconds(3))
         #expect(world[2].directory.state.isEmpty)
         world.crash(world[1])
-        world[1].isEarlierVersion = false
+        world[1].lacksDiskID = false
         change(to: three)
         try settle(on: three)
         expectWrites()
@@ -55,13 +55,13 @@ extension StoryTests {
     @Test(
         "a second cluster that has stored data stops and keeps its log when the older cluster returns",
         arguments: [(false, false), (true, false), (false, true)])
-    func newerClusterYields(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
-        world.install(one, on: 1).isEarlierVersion = wasEarlierVersion
+    func newerClusterYields(lackedDiskID: Bool, hasOldFile: Bool) throws {
+        world.install(one, on: 1).lacksDiskID = lackedDiskID
         world.start([1], with: one)
         expectWrites()
         world.run(for: .milliseconds(500))
         world.crash(world[1])
-        world[1].isEarlierVersion = false
+        world[1].lacksDiskID = false
         world.start([2, 3], with: three)
         #expect(world.run { world[2].directory.log.last.index > LogIndex(3) })
         world.start([1], with: hasOldFile ? one : three)
@@ -73,22 +73,6 @@ extension StoryTests {
         #expect(state(2)?.peersWithOtherClusterID == [NodeID(1)])
         for id in [2, 3] { world.wipe(world[id]) }
         change(to: three)
-        try settle(on: three)
-        expectWrites()
-    }
-
-    @Test("a cluster writes its first membership record only after its last peer has been upgraded")
-    func upgrade() throws {
-        for id in 1...3 { world.install(three, on: id).isEarlierVersion = true }
-        world.start(1...3, with: three)
-        for machine in world.machines {
-            expectWrites()
-            world.run(for: .seconds(1))
-            #expect(world.machines.allSatisfy { $0.record == nil })
-            world.crash(machine)
-            machine.isEarlierVersion = false
-            world.start(machine)
-        }
         try settle(on: three)
         expectWrites()
     }

@@ -89,7 +89,7 @@ extension RealProcesses {
                 { .appendEntries(Self.heartbeat(of: $0.from, in: last)) },
                 { .appendEntries(Self.heartbeat(of: $0.from, in: leadership.term)) },
                 { .appendEntries(Self.heartbeat(of: $0.from, in: leadership.term.next)) },
-                { _ in .appendEntriesReply(.init(term: last, isSuccess: false)) },
+                { _ in .appendEntriesReply(.init(term: last, isSuccess: false, match: nil)) },
                 { .requestVote(.init(term: last, candidate: $0.from, lastLog: .zero)) },
                 { _ in .requestVoteReply(.init(term: last, isGranted: false)) },
                 { .timeoutNow(.init(term: leadership.term, leader: $0.from, lease: .zero)) },

@@ -80,7 +80,7 @@ private struct BadDatagrams {
             .appendEntries(
                 AppendEntries(
                     term: later, leader: NodeID(1), previous: position, commit: .zero)),
-            .appendEntriesReply(AppendEntries.Reply(term: later, isSuccess: false)),
+            .appendEntriesReply(AppendEntries.Reply(term: later, isSuccess: false, match: nil)),
             .probe(Probe(term: later)),
             .timeoutNow(TimeoutNow(term: term, leader: NodeID(1), lease: .zero)),
         ]

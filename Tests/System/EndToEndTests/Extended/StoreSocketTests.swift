@@ -87,9 +87,7 @@ extension RealProcesses {
             #expect(!FileUtilities.exists(path))
         }
 
-        @Test(
-            "a cluster that never uses its store keeps an empty log, which earlier releases can read"
-        )
+        @Test("a cluster that never uses its store keeps an empty log")
         func onlyElections() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -98,7 +96,7 @@ extension RealProcesses {
             for id in cluster.ids {
                 let log = try FileUtilities.read(
                     cluster.directory.file("data-\(id)/log"), atMost: 1_000)
-                #expect(log.count == 96)
+                #expect(log.count == 132)
             }
         }
     }
