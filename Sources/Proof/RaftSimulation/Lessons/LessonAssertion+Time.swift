@@ -79,16 +79,4 @@ extension LessonAssertion {
             }
         }
     }
-
-    /// Asserts that links were last cut the given number of milliseconds ago, with a tolerance of
-    /// one heartbeat interval.
-    static func linksCut(millisecondsAgo duration: Int64) -> LessonAssertion {
-        timingAssertion("the network was cut about \(duration) ms ago") { scene in
-            guard let cut = scene.lastEvent(of: nil, where: { $0.cause.kind == .linksCut }) else {
-                return false
-            }
-            let heartbeat = scene.recording.timing.heartbeatInterval.microseconds
-            return abs(scene.time - cut.time - duration * 1_000) <= heartbeat
-        }
-    }
 }
