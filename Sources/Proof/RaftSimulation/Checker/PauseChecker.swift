@@ -26,7 +26,7 @@ struct PauseChecker: Sendable {
         }
         let isListed =
             peer.isStopping || peer.isRolledBack || peer.node.mayNotLead
-            || output.log.contains(where: \.isHandOverForDeafness)
+            || output.log.contains { $0.isHandOver(for: "deaf") }
             || inputs.contains { $0.movesPausedService(settings.command(of: index)) }
         return wasHolding && !isListed ? ["it hands over during its pause"] : []
     }
@@ -40,8 +40,9 @@ extension RaftNode {
 }
 
 extension LogLine {
-    fileprivate var isHandOverForDeafness: Bool {
-        event == "givesWay" && fields.contains { $0.name == "reason" && $0.value == .text("deaf") }
+    /// Returns whether the line says that a leader gives way for this reason.
+    func isHandOver(for reason: String) -> Bool {
+        event == "givesWay" && fields.contains { $0.name == "reason" && $0.value == .text(reason) }
     }
 }
 

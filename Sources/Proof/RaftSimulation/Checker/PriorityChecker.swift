@@ -43,12 +43,6 @@ struct PriorityChecker: Sendable {
         isDrained = priorities.map { _ in false }
     }
 
-    /// Returns whether a log line says that the leader yields to a peer of higher priority.
-    static func isPriorityHandOver(_ line: LogLine) -> Bool {
-        line.event == "givesWay"
-            && line.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
-    }
-
     private func priority(of id: NodeID, at index: Int) -> Int {
         membership?.priority(of: id) ?? priorities[index]
     }
@@ -85,7 +79,7 @@ struct PriorityChecker: Sendable {
     func checkPriorityHandOver(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant)
         -> [String]
     {
-        guard Self.isPriorityHandOver(line) else { return [] }
+        guard line.isHandOver(for: "priority") else { return [] }
         let own = priority(of: id, at: index)
         let isHigher = line.fields.contains { field in
             guard field.name == "other", case .number(let other) = field.value else { return false }

@@ -136,7 +136,7 @@ extension SimulatedCluster {
         reportViolations(
             checker.checkServerStep(inputs, output, of: index, peers, at: localTime(of: index)),
             by: index)
-        statistics.faults[.priority] += output.log.count(where: PriorityChecker.isPriorityHandOver)
+        statistics.faults[.priority] += output.log.count { $0.isHandOver(for: "priority") }
         if !sendAll(output.immediateDatagrams, from: index) { crashMidStep(of: index) }
     }
 
