@@ -2,6 +2,7 @@ import RaftPOSIX
 import Raft
 import RaftClient
 import RaftTesting
+import RaftWire
 
 extension Cluster {
     /// Creates a cluster and starts all of its peers.
@@ -39,6 +40,21 @@ extension Cluster {
             throw TimeoutError("the peers do not agree on a leader for \(duration)")
         }
         return found
+    }
+
+    /// Starts a stopped follower on an empty disk, and returns how long it takes to catch up.
+    func measureCatchUp(of id: NodeID, with leader: NodeID, upTo limit: Duration) throws -> Duration
+    {
+        wipe(id)
+        return try Duration {
+            try self[id].start()
+            try waitForCondition(
+                "the follower to have everything", upTo: limit, every: .milliseconds(5)
+            ) {
+                guard let last = $0[leader]?.commitIndex else { return nil as Void? }
+                return $0[id]?.commitIndex == last ? () : nil
+            }
+        }
     }
 
     /// Waits for the given duration without querying any peer, while the proxy keeps forwarding

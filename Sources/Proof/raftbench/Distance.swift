@@ -5,7 +5,6 @@ import RaftHTTP
 import RaftJSON
 import RaftPOSIX
 import RaftTesting
-import RaftWire
 
 extension Benchmark {
     static let distance = Benchmark(
@@ -51,17 +50,7 @@ private func measureWithHighLatency(
     try progress.runRounds(options.rounds) {
         changes += try (0..<5).map(measurePutLatency)
         try cluster[follower].kill()
-        cluster.wipe(follower)
-        catchUps.append(
-            try Duration {
-                try cluster[follower].start()
-                try cluster.waitForCondition(
-                    "the follower to have everything", upTo: .seconds(150), every: .milliseconds(5)
-                ) {
-                    guard let last = $0[leader]?.commitIndex else { return nil as Void? }
-                    return $0[follower]?.commitIndex == last ? () : nil
-                }
-            })
+        catchUps.append(try cluster.measureCatchUp(of: follower, with: leader, upTo: .seconds(150)))
     }
     let change = DurationSample(changes)
     let catchUp = DurationSample(catchUps)

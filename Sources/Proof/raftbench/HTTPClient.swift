@@ -30,8 +30,8 @@ final class HTTPClient {
     ///
     /// - Throws: `TimeoutError` if no response arrives in time, or if its status is neither 2xx nor
     ///   404.
-    func fetch(_ request: [UInt8]) throws -> [UInt8] {
-        try send(request)
+    func fetch(_ method: Request.Method, _ target: String, _ text: String = "") throws -> [UInt8] {
+        try send(Self.request(method, target, text))
         while true {
             guard try !Poll.wait(for: [connection.rawValue], until: responseDeadline)[0].isEmpty
             else { throw TimeoutError("no answer within \(Self.responseTimeout)") }

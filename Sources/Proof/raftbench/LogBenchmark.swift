@@ -177,23 +177,15 @@ struct LogBenchmark {
         let (leader, follower) = try waitForLeaderAndFollower()
         let client = try connectClients(count: 1)[0]
         for number in 10..<10 + Self.writerCount {
-            _ = try client.fetch(HTTPClient.request(.delete, "/store/k\(number)"))
+            _ = try client.fetch(.delete, "/store/k\(number)")
         }
         for number in 0..<Self.maxLargeValues { try putLargeValue(number, using: client) }
         var result = (durations: [Duration](), lateHeartbeats: 0)
         try progress.runRounds(5, "a follower without a log, round") {
             try cluster[follower].kill()
             let late = try lateHeartbeatCount(expectingPeers: cluster.ids.count - 1)
-            cluster.wipe(follower)
-            let start = Instant.now
-            try cluster[follower].start()
-            try cluster.waitForCondition(
-                "the follower to have everything", upTo: .seconds(60), every: .milliseconds(5)
-            ) {
-                guard let last = $0[leader]?.commitIndex else { return nil as Void? }
-                return $0[follower]?.commitIndex == last ? () : nil
-            }
-            result.durations.append(Instant.now - start)
+            result.durations.append(
+                try cluster.measureCatchUp(of: follower, with: leader, upTo: .seconds(60)))
             result.lateHeartbeats +=
                 try lateHeartbeatCount(expectingPeers: cluster.ids.count) - late
         }
@@ -209,7 +201,7 @@ struct LogBenchmark {
 
     private func putLargeValue(_ number: Int, using client: HTTPClient) throws {
         let value = String(repeating: "x", count: 65_536)
-        _ = try client.fetch(HTTPClient.request(.put, "/store/s\(number)", value))
+        _ = try client.fetch(.put, "/store/s\(number)", value)
     }
 
     /// Returns the total number of late heartbeats in the metrics of the running peers.

@@ -31,7 +31,7 @@ struct ServiceLaunch {
     static func announceLaunchAndWait(readsStoreFirst: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
         if readsStoreFirst {
-            _ = try HTTPClient(at: socket).fetch(HTTPClient.request(.get, "/store/cursor"))
+            _ = try HTTPClient(at: socket).fetch(.get, "/store/cursor")
         }
         let now = Instant.now
         let term = Environment.inherited["RAFT_TERM"] ?? ""

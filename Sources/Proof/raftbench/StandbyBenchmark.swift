@@ -106,8 +106,7 @@ struct StandbyBenchmark {
     ///
     /// The result is `nil` if the service is not listening.
     private func queryService(on id: NodeID) -> (term: Term, process: ProcessID)? {
-        let body = try? HTTPClient(at: cluster.directory.file("service-\(id)"))
-            .fetch(HTTPClient.request(.get, "/"))
+        let body = try? HTTPClient(at: cluster.directory.file("service-\(id)")).fetch(.get, "/")
         let numbers = String(decoding: body ?? [], as: UTF8.self).split(separator: " ")
         guard numbers.count == 2, let term = UInt64(numbers[0]),
             let process = CInt(numbers[1]).flatMap(ProcessID.init)

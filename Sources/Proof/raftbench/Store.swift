@@ -23,20 +23,13 @@ extension Benchmark {
 ///
 /// If etcd is available, it is measured too, in alternating rounds.
 private func measureStores(_ options: Options, _ progress: ProgressIndicator) throws -> [Report] {
-    let cluster = try Cluster.createAndStart(
-        options.clusterPlan(), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
-    let etcd = try options.etcd.map { try EtcdCluster($0) }
-    defer { withExtendedLifetime(etcd) {} }
-    let others = try options.variants.dropFirst().map {
-        (
-            $0,
-            try Cluster.createAndStart(
-                options.clusterPlan(for: $0), serviceArgument: ServiceLaunch.readAndAnnounceArgument
-            )
-        )
+    let clusters = try options.variants.map {
+        try Cluster.createAndStart(
+            options.clusterPlan(for: $0), serviceArgument: ServiceLaunch.readAndAnnounceArgument)
     }
-    defer { withExtendedLifetime(others) {} }
-    var stores = try ([(ClusterVariant(), cluster)] + others).map {
+    let etcd = try options.etcd.map { try EtcdCluster($0) }
+    defer { withExtendedLifetime((clusters, etcd)) {} }
+    var stores = try zip(options.variants, clusters).map {
         try StoreUnderTest($1, "raftd" + $0.titleSuffix, bytes: options.bytes)
     }
     if let etcd { stores.append(try StoreUnderTest(etcd, bytes: options.bytes)) }
@@ -45,7 +38,7 @@ private func measureStores(_ options: Options, _ progress: ProgressIndicator) th
     }
     for index in stores.indices { try stores[index].measureMemory() }
     var failover = FailoverBenchmark(
-        cluster: cluster, fault: .signal(.kill, withGuard: false), waitsForService: true)
+        cluster: clusters[0], fault: .signal(.kill, withGuard: false), waitsForService: true)
     try progress.runRounds(options.rounds, "failover") { try failover.runRound() }
     stores[0].failoverTimes = DurationSample(failover.rounds.map(\.duration))
     return stores.map(\.report)
@@ -102,7 +95,7 @@ private struct StoreUnderTest {
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = String(repeating: "x", count: bytes)
         writeRequests = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
-        _ = try clients[0].fetch(HTTPClient.request(.put, "/store/read", Self.shortValue))
+        _ = try clients[0].fetch(.put, "/store/read", Self.shortValue)
         readRequests = clients.map { _ in HTTPClient.request(.get, "/store/read") }
     }
 
@@ -118,8 +111,7 @@ private struct StoreUnderTest {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
         let short = Base64.encode(Array(Self.shortValue.utf8))
-        _ = try clients[0].fetch(
-            HTTPClient.request(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#))
+        _ = try clients[0].fetch(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#)
         readRequests = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#)
         }
     }
@@ -204,8 +196,7 @@ private final class EtcdCluster {
         while Instant.now < end {
             for number in 1...3 {
                 let path = directory.file("m\(number):1")
-                let status = try? HTTPClient(at: path).fetch(
-                    HTTPClient.request(.post, "/v3/maintenance/status", "{}"))
+                let status = try? HTTPClient(at: path).fetch(.post, "/v3/maintenance/status", "{}")
                 let words = String(decoding: status ?? [], as: UTF8.self)
                     .split(whereSeparator: #"{}:,""#.contains)
                 func statusField(_ name: String) -> Substring? {
