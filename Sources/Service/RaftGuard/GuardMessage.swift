@@ -52,6 +52,9 @@ struct WordScanner {
 
     mutating func next() -> Substring? { rest.popFirst() }
 
+    /// Consumes the next word if it is `word`, and returns whether it was.
+    mutating func skip(_ word: Substring) -> Bool { peek == word && next() != nil }
+
     mutating func readUInt64() -> UInt64? { next().flatMap { UInt64($0) } }
 
     mutating func readUInt32() -> UInt32? { next().flatMap { UInt32($0) } }

@@ -159,7 +159,7 @@ extension GuardReport: GuardMessage {
             guard let term = words.readUInt64(), let reason = words.readText() else { return nil }
             return .lingers(Term(term), because: reason)
         case "stopped":
-            if words.peek == "none" { return words.next().map { _ in .suspended(process: nil) } }
+            if words.skip("none") { return .suspended(process: nil) }
             return words.readUInt32().map { .suspended(process: $0) }
         case "started": return words.readTermAndNumber().map { .started($0, process: $1) }
         case "cleaning": return words.readUInt64().map { .cleaning(Term($0)) }
@@ -235,20 +235,15 @@ extension WordScanner {
             let reason = next().flatMap({ CommandEnd.RunEndReason(rawValue: String($0)) }),
             let exit = readProcessEnd()
         else { return nil }
-        let leavesOthers = peek == "leaving-others"
-        if leavesOthers { _ = next() }
-        let hasStopTimedOut = peek == "timed-out"
-        if hasStopTimedOut { _ = next() }
+        let leavesOthers = skip("leaving-others")
+        let hasStopTimedOut = skip("timed-out")
         var unit: CommandEnd.UnitEnd?
-        if peek == "unit" {
-            _ = next()
+        if skip("unit") {
             guard let name = readText(), let event = readText(), let flag = readUInt32() else {
                 return nil
             }
-            let isClean = peek == "clean"
-            if isClean { _ = next() }
             unit = CommandEnd.UnitEnd(
-                name: name, event: event, isPlainExit: flag == 1, isClean: isClean)
+                name: name, event: event, isPlainExit: flag == 1, isClean: skip("clean"))
         }
         guard let cause = isAtEnd ? "" : readText() else { return nil }
         var result = CommandEnd(
@@ -261,7 +256,7 @@ extension WordScanner {
     ///
     /// The result is `.some(nil)` for the word `none`, and `nil` for a malformed word.
     fileprivate mutating func readProcessEnd() -> ProcessEnd?? {
-        if peek == "none" { return next().map { _ in nil } }
+        if skip("none") { return .some(nil) }
         switch readLabelAndNumber() {
         case ("status", let number)?: return .status(number)
         case ("signal", let number)?: return .signal(number)
@@ -270,12 +265,11 @@ extension WordScanner {
     }
 
     fileprivate mutating func readTaskFailure() -> TaskFailure? {
-        switch peek {
-        case "late"?: return next().map { _ in .tookTooLong }
-        case let word? where word.hasPrefix("errno:"):
+        if skip("late") { return .tookTooLong }
+        if peek?.hasPrefix("errno:") == true {
             return readLabelAndNumber().map { .couldNotStart(errno: $0.1) }
-        case _: return readProcessEnd()?.flatMap { TaskFailure($0) }
         }
+        return readProcessEnd()?.flatMap { TaskFailure($0) }
     }
 
     /// Reads a word that consists of a label and a number, such as `status:1`.
