@@ -25,17 +25,11 @@ extension HTTPStoreRequest.WriteRequest {
         let conditions = try fields.arrayField("if")
         let changes = try fields.arrayField("do")
         guard conditions.count + changes.count <= StoreLimits.requestParts else {
-            throw StoreProblem(
-                .tooLarge,
-                "a request has at most \(StoreLimits.requestParts) conditions and changes",
-                limit: StoreLimits.requestParts)
+            throw .tooLarge("a request", limit: StoreLimits.requestParts, "conditions and changes")
         }
         style = .transaction
-        self.conditions = []
-        for condition in conditions { self.conditions.append(try StoreCondition(condition)) }
-        var edits: [StoreChange] = []
-        for change in changes { edits.append(try StoreChange(change)) }
-        self.changes = edits
+        self.conditions = try conditions.map(StoreCondition.init)
+        self.changes = try changes.map(StoreChange.init)
     }
 }
 

@@ -4,11 +4,9 @@ internal import RaftStore
 
 /// An HTTP request to the store, parsed into a read or a change.
 enum HTTPStoreRequest: Hashable, Sendable {
-    case read(HTTPStoreRequest.ReadRequest)
-    case change(HTTPStoreRequest.WriteRequest)
-}
+    case read(ReadRequest)
+    case change(WriteRequest)
 
-extension HTTPStoreRequest {
     /// An HTTP request that reads a value or lists keys, possibly after waiting for a change.
     struct ReadRequest: Hashable, Sendable {
         /// The data that a read asks for, which is either one key's value or a listing of keys.
@@ -56,9 +54,7 @@ extension HTTPStoreRequest {
             }
         }
     }
-}
 
-extension HTTPStoreRequest {
     /// An HTTP request that changes the store, with the conditions under which it may do so.
     struct WriteRequest: Hashable, Sendable {
         /// The form of the HTTP response to a successful change, which depends on the request's
@@ -83,7 +79,7 @@ extension HTTPStoreRequest {
         /// `If-Match` and `If-None-Match` may allow several revisions of the key, but one attempt
         /// cannot test for all of them. If the conflict reveals a revision that the headers allow,
         /// the next attempt expects that revision.
-        func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.WriteRequest? {
+        func nextAttempt(after outcome: StoreOutcome) -> WriteRequest? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)
             else { return nil }
@@ -126,7 +122,7 @@ extension HTTPStoreRequest {
             let query = try QueryString(
                 request.query, knowing: ["prefix", "values", "after", "wait"])
             let prefix = StoreKey.Prefix(query.decodedValue(of: "prefix") ?? [])
-            let subject = HTTPStoreRequest.ReadRequest.ReadTarget.listing(
+            let subject = ReadRequest.ReadTarget.listing(
                 prefix, withValues: try query.parseBoolean(named: "values"))
             return .read(
                 try parseReadRequest(subject, rawName: query.rawValue(of: "prefix"), query, request)
@@ -136,7 +132,7 @@ extension HTTPStoreRequest {
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
                 throw StoreProblem(.badRequest, #"the conditions of a POST belong in "if""#)
             }
-            return .change(try HTTPStoreRequest.WriteRequest(json: request.content))
+            return .change(try WriteRequest(json: request.content))
         case .put, .delete: throw .methodNotAllowed(request, "/store takes GET and POST")
         }
     }
@@ -156,7 +152,7 @@ extension HTTPStoreRequest {
             let change = isPut ? StoreChange.put(key, value: request.content) : .delete(key)
             let preconditions = try Preconditions(changing: request)
             return .change(
-                HTTPStoreRequest.WriteRequest(
+                WriteRequest(
                     style: isPut ? .put : .delete, conditions: preconditions.conditions(on: key),
                     changes: [change], preconditions: preconditions))
         case .post:
@@ -168,16 +164,13 @@ extension HTTPStoreRequest {
     ///
     /// `spelling` is the key or prefix before percent-decoding.
     private static func parseReadRequest(
-        _ target: HTTPStoreRequest.ReadRequest.ReadTarget, rawName spelling: Substring,
-        _ query: QueryString,
+        _ target: ReadRequest.ReadTarget, rawName spelling: Substring, _ query: QueryString,
         _ request: Request
-    ) throws(StoreProblem) -> HTTPStoreRequest.ReadRequest {
+    ) throws(StoreProblem) -> ReadRequest {
         let after = try query.parseRevision(named: "after")
-        let wait = try query.parseSeconds(
-            named: "wait", upTo: HTTPStoreRequest.ReadRequest.longestWait)
-        return HTTPStoreRequest.ReadRequest(
-            target: target, after: after,
-            wait: wait ?? .seconds(HTTPStoreRequest.ReadRequest.defaultWait),
+        let wait = try query.parseSeconds(named: "wait", upTo: ReadRequest.longestWait)
+        return ReadRequest(
+            target: target, after: after, wait: wait ?? .seconds(ReadRequest.defaultWait),
             preconditions: Preconditions(reading: request),
             nameWithSpaces: spelling.contains("+")
                 ? try [UInt8](percentEncoded: String(spelling.map { $0 == "+" ? " " : $0 })) : nil)
@@ -185,7 +178,7 @@ extension HTTPStoreRequest {
 }
 
 extension StoreProblem {
-    fileprivate static func methodNotAllowed(_ request: Request, _ advice: String) -> StoreProblem {
+    static func methodNotAllowed(_ request: Request, _ advice: String) -> StoreProblem {
         StoreProblem(
             .methodNotAllowed, "\(request.method.rawValue) is not possible here: \(advice)")
     }

@@ -20,10 +20,7 @@ extension StoreHTTPHandler {
         _ request: Request, onConnection number: Int, isFromCommand: Bool
     ) throws(StoreProblem) {
         guard request.method == .post else {
-            throw StoreProblem(
-                .methodNotAllowed,
-                "\(request.method.rawValue) is not possible here: /lead takes POST"
-            )
+            throw .methodNotAllowed(request, "/lead takes POST")
         }
         _ = try QueryString(request.query, knowing: [])
         // Only the service may lead, because the guard process cannot stop any other process before
