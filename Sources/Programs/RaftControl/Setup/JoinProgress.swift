@@ -73,8 +73,7 @@ struct JoinProgress {
                 lines.append(Self.clusterIsWaitingMessage(verdict.text(of: finding)))
             }
         }
-        var seen: Set<String> = []
-        guard lines.isEmpty, isSettling else { return lines.filter { seen.insert($0).inserted } }
+        guard lines.isEmpty, isSettling else { return lines.distinct }
         return [
             "The cluster is getting ready. To wait for it: raftctl --cluster \(cluster) wait --ready"
         ]
