@@ -133,7 +133,7 @@ let package = Package(
             "RaftStoreClient", "RaftStoreHTTP", "RaftVerdict", "RaftWire"),
         module(
             "Proof/RaftTesting", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
-            "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftWire"),
+            "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftText", "RaftWire"),
         .target(
             name: "CRaftOldGlibc", path: "Sources/Programs/CRaftOldGlibc", publicHeadersPath: ".",
             linkerSettings: [.linkedLibrary("m")]),
@@ -154,7 +154,7 @@ let package = Package(
             "RaftTesting", "RaftWire"),
         program(
             "Proof/raftlab", "Raft", "RaftCommandLine", "RaftJSON", "RaftPOSIX", "RaftServer",
-            "RaftStorage"),
+            "RaftStorage", "RaftText"),
         program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
         program(
             "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine",
@@ -163,10 +163,10 @@ let package = Package(
         program(
             "Programs/raftplay", "CRaftPlayground", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftStore",
-            "RaftWire"),
+            "RaftText", "RaftWire"),
         program(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",
-            "RaftPage", "RaftSimulation"),
+            "RaftPage", "RaftSimulation", "RaftText"),
 
         // The views that the tests of the client, the verdict and `raftctl` share.
         .testTarget(

@@ -1,5 +1,6 @@
 import RaftJSON
 import RaftPOSIX
+import RaftText
 
 /// Passes the errors that one peer logs on to the terminal, except for an expected one.
 final class PeerErrors {
@@ -22,9 +23,7 @@ final class PeerErrors {
     /// Prints the complete lines that have arrived, each after `prefix`.
     func printWaitingLines(after prefix: String) throws(SystemError) {
         while case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) { unprinted += bytes }
-        while let end = unprinted.firstIndex(of: UInt8(ascii: "\n")) {
-            let line = Array(unprinted[..<end])
-            unprinted.removeSubrange(...end)
+        for line in unprinted.removeCompleteLines() {
             let fields = try? JSONParser.parseValue(line)
             guard fields?["event"]?.text != Self.expectedEvent else { continue }
             // The report of a crash is not JSON.

@@ -1,4 +1,5 @@
 import RaftPOSIX
+import RaftText
 
 /// A child process of `raftsim --seeds` that runs some of the seeds and reports its results through
 /// a pipe.
@@ -40,9 +41,7 @@ final class WorkerProcess {
             case .ended: hasEnded = true
             }
         }
-        guard let end = unread.lastIndex(of: UInt8(ascii: "\n")) else { return [] }
-        defer { unread.removeSubrange(...end) }
-        return String(decoding: unread[...end], as: UTF8.self).split(separator: "\n")
+        return unread.removeCompleteLines().map { Substring(decoding: $0, as: UTF8.self) }
     }
 
     /// Waits for the worker to exit, and returns an error message if it failed or `nil` if it

@@ -1,4 +1,5 @@
 package import RaftPOSIX
+internal import RaftText
 package import Raft
 
 /// The `raftd` process of one peer in a test cluster, which can be started, signalled, killed and
@@ -107,10 +108,8 @@ package final class PeerProcess {
 
     private func appendToLog(_ bytes: [UInt8]) {
         log += String(decoding: bytes, as: UTF8.self)
-        var lines = (partialLine + bytes).split(
-            separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        partialLine = lines.popLast().map(Array.init) ?? []
-        logLines += lines.compactMap { JSONLogLine($0) }
+        partialLine += bytes
+        logLines += partialLine.removeCompleteLines().compactMap { JSONLogLine($0) }
     }
 
     /// Returns all lines in which the peer has logged the given event, across all restarts.

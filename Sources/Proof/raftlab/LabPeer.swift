@@ -3,6 +3,7 @@ import RaftPOSIX
 import Raft
 import RaftServer
 import RaftStorage
+import RaftText
 
 /// A single Raft peer that a test program, written in any language, controls through standard input
 /// and output.
@@ -82,21 +83,11 @@ struct LabPeer: ~Copyable {
                 guard case .bytes(let bytes) = try input.read(maximumBytes: 1 << 16) else { return }
                 let hasLine = bytes.contains(UInt8(ascii: "\n"))
                 buffer += bytes
-                if hasLine { try handleCompleteLines(&buffer) }
+                let lines = hasLine ? buffer.removeCompleteLines() : []
+                for line in lines where !line.isEmpty { try handle(HarnessRequest(line)) }
             }
             try runUntilIdle()
         }
-    }
-
-    /// Handles every complete line in the buffer, and leaves an incomplete last line there.
-    private mutating func handleCompleteLines(_ buffer: inout [UInt8]) throws {
-        var rest = buffer[...]
-        while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-            let line = rest[..<end]
-            rest = rest[(end + 1)...]
-            if !line.isEmpty { try handle(try HarnessRequest(Array(line))) }
-        }
-        buffer = Array(rest)
     }
 
     private mutating func handle(_ line: HarnessRequest) throws {

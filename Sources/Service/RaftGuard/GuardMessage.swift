@@ -12,7 +12,7 @@ package protocol GuardMessage: Sendable {
 
 extension GuardMessage {
     /// The encoded message with its trailing line feed, ready to be written to the other process.
-    package var bytes: [UInt8] { Array(line.utf8) + [GuardMessageReader<Self>.lineFeed] }
+    package var bytes: [UInt8] { Array("\(line)\n".utf8) }
 }
 
 /// Reassembles the messages between `raftd` and its guard from a byte stream that may be split at
@@ -23,16 +23,12 @@ extension GuardMessage {
 package struct GuardMessageReader<Line: GuardMessage>: Sendable {
     private var unread: [UInt8] = []
 
-    static var lineFeed: UInt8 { UInt8(ascii: "\n") }
-
     package init() {}
 
     /// Appends the next bytes of the stream, and returns the messages whose lines are now complete.
     package mutating func decode(_ bytes: some Collection<UInt8>) -> [Line] {
         unread += bytes
-        guard let end = unread.lastIndex(of: Self.lineFeed) else { return [] }
-        let lines = unread[..<end].split(separator: Self.lineFeed)
-        unread.removeSubrange(...end)
+        let lines = unread.removeCompleteLines().filter { !$0.isEmpty }
         return lines.compactMap { Line(line: Substring(decoding: $0, as: UTF8.self)) }
     }
 }

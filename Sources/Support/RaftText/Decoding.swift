@@ -39,6 +39,13 @@ extension [UInt8] {
             return line
         }
     }
+
+    /// Removes the lines that end with a line feed from this buffer of a stream, and returns them.
+    package mutating func removeCompleteLines() -> [[UInt8]] {
+        var lines = split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        self = Array(lines.removeLast())
+        return lines.map(Array.init)
+    }
 }
 
 extension ArraySlice<UInt8> {
