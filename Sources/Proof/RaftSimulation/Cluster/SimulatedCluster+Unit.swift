@@ -13,23 +13,11 @@ extension SimulatedCluster {
         case .shutGate: peers[index].unit.shutGate(byGuard: byGuard)
         case .kill: return [killUnitUnlessSpared(at: index, byGuard: byGuard)]
         case .sendRequest(let request):
-            let incarnation = peers[index].incarnation
-            let guardProcess = peers[index].guardProcess?.incarnation
-            let connection = peers[index].unit.connections
+            let sender = connection(at: index, ofGuard: byGuard)
             scheduleSystemdStep(at: index, after: randomSystemdDelay()) { cluster in
-                let current = cluster.peers[index]
-                let isSameProcess =
-                    byGuard
-                    ? current.guardProcess?.incarnation == guardProcess
-                    : current.incarnation == incarnation
-                let isSameConnection =
-                    byGuard
-                    ? current.unit.connections.ofGuard == connection.ofGuard
-                    : current.unit.connections.ofPeer == connection.ofPeer
-                guard isSameProcess, isSameConnection else { return }
-                cluster.sendUnitEvent(
-                    cluster.answer(request, at: index, toGuard: byGuard), at: index,
-                    toGuard: byGuard)
+                guard cluster.connection(at: index, ofGuard: byGuard) == sender else { return }
+                let reply = cluster.answer(request, at: index, toGuard: byGuard)
+                cluster.sendUnitEvent(reply, at: index, toGuard: byGuard)
             }
         case .inspectControlGroups:
             let unit = watchUnit(at: index, byGuard: byGuard)
@@ -53,6 +41,13 @@ extension SimulatedCluster {
             }
         }
         return []
+    }
+
+    /// Identifies the current connection to systemd of the guard process or of the daemon.
+    private func connection(at index: Int, ofGuard: Bool) -> (incarnation: Int?, number: Int) {
+        ofGuard
+            ? (peers[index].guardProcess?.incarnation, peers[index].unit.connections.ofGuard)
+            : (peers[index].incarnation, peers[index].unit.connections.ofPeer)
     }
 
     private mutating func watchUnit(at index: Int, byGuard: Bool) -> SimulatedUnit {
