@@ -235,17 +235,22 @@ extension Timing {
         heartbeatInterval + roundTrip + leaseNotice <= electionTimeout.lowerBound * 9 / 10
     }
 
-    /// Returns the election timeout to recommend for the given round-trip time and for a stall of
-    /// length `outage`, in multiples of 10 ms.
+    /// Returns the election timeout to recommend for the given round-trip time, in multiples of 10
+    /// ms.
     ///
     /// The result is `nil` if no allowed timeout is long enough.
     ///
     /// If ``longestTimeout`` permits it, the recommended timeout lets the lease survive two lost
-    /// rounds of heartbeats in a row. The stall counts one and a half times, because a part of each
-    /// timeout is reserved for stopping the service.
-    public func electionTimeout(
-        forRoundTrip roundTrip: Duration, surviving outage: Duration = .zero
-    )
+    /// rounds of heartbeats in a row.
+    public func electionTimeout(forRoundTrip roundTrip: Duration) -> ClosedRange<Duration>? {
+        electionTimeout(forRoundTrip: roundTrip, surviving: .zero)
+    }
+
+    /// Returns such a timeout with which the service also survives a stall of length `outage`.
+    ///
+    /// The stall counts one and a half times, because a part of each timeout is reserved for
+    /// stopping the service.
+    package func electionTimeout(forRoundTrip roundTrip: Duration, surviving outage: Duration)
         -> ClosedRange<Duration>?
     {
         let wanted = ((heartbeatInterval + roundTrip) * 3 + outage * 3 / 2 + leaseNotice)
