@@ -284,6 +284,8 @@ struct StateTests {
             reports[0].distantFollowers = [NodeID(3)]
             reports[0].suggestedElectionTimeout = .seconds(1)
             reports[0].isShortened = true
+            reports[0].bootstrapBlocker = .missingKey
+            reports[0].acceptsUnsigned = true
             reports[0].isRemoved = true
             reports[0].isPaused = true
             reports[0].hasFailedHook = true
@@ -302,7 +304,8 @@ struct StateTests {
                 "term":4,"isLeader":true,"leader":1,"votedFor":1,"commitIndex":0,\
                 "lastLogIndex":0,"lastLogTerm":0,"cause":null,"gaveWay":true,\
                 "holdsLease":true,"mayVote":true,"awaitedPeers":[2],"replayed":[2],"distant":[3],\
-                "fittingTimeout":1000,"shortened":true,"removed":true,"paused":true,\
+                "fittingTimeout":1000,"shortened":true,"bootstrapBlocker":"missingKey",\
+                "acceptsUnsigned":true,"removed":true,"paused":true,\
                 "hookFailed":true,"command":{"state":"running","pid":null,"since":0,"exits":0,\
                 "lastStatus":null,"nextTry":null,"reason":null,"proven":true,\
                 "failedCheck":true,"unstoppableWork":true,"gateOutdated":true,\

@@ -83,6 +83,8 @@ extension StateReport {
             }
         }
         if !mayBootstrap { json.write(false, "bootstrap") }
+        if let bootstrapBlocker { json.write(bootstrapBlocker.rawValue, "bootstrapBlocker") }
+        if acceptsUnsigned { json.write(true, "acceptsUnsigned") }
         if isRemoved { json.write(true, "removed") }
         if isDrained { json.write(true, "drained") }
         if isPaused { json.write(true, "paused") }
