@@ -348,9 +348,12 @@ extension StateReport {
     ///
     /// A peer leaves out the name of its unit without marking the report as shortened. Usually a
     /// follower still names it. But after a recovery, terms and indices have so many digits that all
-    /// replies are long.
+    /// replies are long. What a leader knows of a failback is left out first, and only it knows that.
     fileprivate var mayLackDetails: Bool {
         let mayLackUnit = isLeader && command != nil && command?.unit == nil
-        return isShortened || mayLackUnit && term >= Term(1_000_000)
+        let mayLackFailback =
+            isLeader && command != nil && priority != nil && failback == nil
+            && blockedFailbacks.isEmpty
+        return isShortened || mayLackFailback || mayLackUnit && term >= Term(1_000_000)
     }
 }

@@ -84,6 +84,20 @@ struct PeerQueryTests {
         #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == (unit == nil ? [1_200] : []))
     }
 
+    @Test(
+        "the client asks a leader again if its reply may have had no room for the failback",
+        arguments: [(nil, false, []), (1, false, [1_200]), (1, true, [])] as [(Int?, Bool, [Int])])
+    func omittedFailback(priority: Int?, isReported: Bool, bytes: [Int]) {
+        var query = query(of: 1)
+        var state = report(NodeID(1), .leader, 4, leader: NodeID(1))
+        state.command = CommandReport(state: .running, timeInState: .zero)
+        state.priority = priority
+        if isReported { state.blockedFailbacks = [BlockedFailback(to: NodeID(2), by: .heldBack)] }
+        _ = query.takeDueRequests(at: instant(0))
+        query.handle(.reply(.state(state), from: 0, sequence: 100), at: instant(1))
+        #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == bytes)
+    }
+
     @Test("a paginated reply that never ends is abandoned after 4,096 pages")
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))

@@ -145,7 +145,7 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` if that has not happened.
     package var interruptions: UInt64?
 
-    /// The shortest election timeout that would have prevented the lease expiries counted in
+    /// A longer election timeout that would have prevented the lease expiries counted in
     /// ``interruptions``.
     ///
     /// It is `nil` if even the longest allowed timeout is too short.

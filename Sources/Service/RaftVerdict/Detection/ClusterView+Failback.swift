@@ -44,7 +44,7 @@ extension FailbackBlocker {
         case .booting: "that machine has finished booting"
         case .fullDisk: "the disk there has room again"
         case .poorLinks: "that peer reaches a majority in time to renew a lease"
-        case .unratedLinks: "that peer reaches a majority without losing datagrams"
+        case .unratedLinks: "a test of its links has shown that it reaches a majority"
         case .notReady: "that peer is ready"
         case .laggingLog: "that peer keeps up with the log"
         case .coldPeer: "that peer runs with --standby too"
