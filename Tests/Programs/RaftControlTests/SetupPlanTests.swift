@@ -406,6 +406,21 @@ struct SetupPlanTests {
         #expect(isOrdered([.reloadSystemd, .releasePort, .restartPeer], in: plan))
     }
 
+    @Test("an ordinary unit file in a linked directory does not count as a link")
+    func linkedDirectory() throws {
+        let made = try FileUtilities.makeUniqueDirectory(
+            FileUtilities.temporaryDirectory + "/raft-")
+        let root = FileUtilities.realPath(made)
+        defer { try? FileUtilities.removeTree(root) }
+        try FileUtilities.write("[Service]", to: "\(root)/file")
+        try FileUtilities.installLink(to: root, at: "\(root)/system")
+        try FileUtilities.installLink(to: "file", at: "\(root)/link")
+        let kinds = ["file", "link", "missing"].map {
+            MachineFacts.UnitFileKind(fileAt: "\(root)/system/\($0)")
+        }
+        #expect(kinds == [.ordinary, .linked(from: "\(root)/file"), .ordinary])
+    }
+
     @Test("raftctl leave links a linked unit again, and skips a unit that is gone")
     func unitKinds() throws {
         var facts = try member()

@@ -126,9 +126,7 @@ extension Installation {
         {
             return .generated
         }
-        let path = "/etc/systemd/system/\(unit)"
-        let target = FileUtilities.realPath(path)
-        return target == path ? .ordinary : .linked(from: target)
+        return MachineFacts.UnitFileKind(fileAt: "/etc/systemd/system/\(unit)")
     }
 
     /// Returns the symbolic links that make systemd start a unit at boot.
@@ -184,5 +182,13 @@ extension ServiceDefinition {
         let line = process.commandLine.flatMap { ExecStartLine(arguments: $0) }
         guard let service = try? line.map({ try ServiceDefinition($0) }) else { return nil }
         self = service.resolvingUnitAliases
+    }
+}
+
+extension MachineFacts.UnitFileKind {
+    /// Tells a link from an ordinary file, which may itself lie in a linked directory.
+    init(fileAt path: String) {
+        let isLink = FileUtilities.linkTarget(of: path) != nil && FileUtilities.exists(path)
+        self = isLink ? .linked(from: FileUtilities.realPath(path)) : .ordinary
     }
 }
