@@ -27,7 +27,9 @@ struct BackupReaderTests {
         ]
         for bytes in encodings {
             guard !mark.isEmpty || bytes == encodings[0] else {
-                #expect(problem(bytes)?.message == "f: the file is not UTF-8: save it as UTF-8")
+                #expect(
+                    problem(bytes)?.message
+                        == "f: the file was cut short, or is not UTF-8: save it as UTF-8")
                 continue
             }
             let lines = try read(bytes)
@@ -86,7 +88,8 @@ struct BackupReaderTests {
             problem(latin)?.message.hasPrefix("f, line 1, column 22: this character is not UTF-8")
                 == true)
         #expect(
-            problem([0xFF, 0xFE, 0, 0])?.message == "f: the file is not UTF-8: save it as UTF-8")
+            problem([0xFF, 0xFE, 0, 0])?.message
+                == "f: the file was cut short, or is not UTF-8: save it as UTF-8")
         #expect(
             problem([0x1F, 0x8B, 8, 0])?.message == "f: the file is compressed: unpack it first")
     }

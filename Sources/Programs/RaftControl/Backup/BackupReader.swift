@@ -45,9 +45,10 @@ struct BackupReader {
                 .tooLarge, "\(name): the file is longer than \(Self.maximumFileSize >> 20) MiB")
         }
         guard let text = bytes.decodedText else {
-            throw StoreProblem(.badRequest, "\(name): the file is not UTF-8: save it as UTF-8")
+            throw StoreProblem(
+                .badRequest, "\(name): the file was cut short, or is not UTF-8: save it as UTF-8")
         }
-        for (number, line) in zip(1..., text.lines) {
+        for (number, line) in zip(1..., text.lines) where !line.isEmpty {
             // Any line may have a byte-order mark, because files may have been concatenated.
             let content = Array(line).withoutByteOrderMark
             if content.allSatisfy(\.isBlank) { continue }
