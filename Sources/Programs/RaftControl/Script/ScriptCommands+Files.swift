@@ -122,10 +122,8 @@ extension Command {
     }
 
     private static func recordedMembers(in directory: String) -> [String]? {
-        let bytes = try? FileUtilities.read("\(directory)/members", atMost: 1_024)
-        return bytes.map {
-            String(systemBytes: $0).split(whereSeparator: \.isWhitespace).map(String.init)
-        }
+        let text = try? FileUtilities.text(of: "\(directory)/members", atMost: 1_024)
+        return text?.split(whereSeparator: \.isWhitespace).map(String.init)
     }
 
     /// Returns when the script last started or resized the cluster of a data directory.

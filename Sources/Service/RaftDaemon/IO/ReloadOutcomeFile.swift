@@ -26,8 +26,7 @@ package struct ReloadOutcomeFile {
 
     /// Returns the latest outcome, or `nil` if the peer does not write this file.
     package func read() -> Outcome? {
-        let bytes = (try? FileUtilities.read(path, atMost: 100)) ?? []
-        let words = String(decoding: bytes, as: UTF8.self).split(separator: " ")
+        let words = (try? FileUtilities.text(of: path, atMost: 100))?.split(separator: " ") ?? []
         guard words.count == 2, let time = UInt64(words[0]), let isAccepted = Bool(String(words[1]))
         else { return nil }
         return Outcome(readAt: Instant(microseconds: time), isAccepted: isAccepted)

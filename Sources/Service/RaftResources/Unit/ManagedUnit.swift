@@ -103,7 +103,7 @@ extension ManagedUnit: UnitFacts {
     func has(_ marker: UnitMarker) -> Bool { FileUtilities.exists(gate.path(of: marker)) }
 
     func text(of marker: UnitMarker) -> String? {
-        try? String(decoding: FileUtilities.read(gate.path(of: marker), atMost: 64), as: UTF8.self)
+        try? FileUtilities.text(of: gate.path(of: marker), atMost: 64)
     }
 
     func hasOnlyContainerClient(main: CInt?, ignoring control: CInt?) -> Bool {

@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftResources
+internal import RaftVerdict
 
 /// The steps with which `raftctl init`, `join`, `update` or `leave` changes this machine, and what
 /// to do if one of them fails.
@@ -64,8 +65,7 @@ struct SetupPlan: Equatable {
 
     /// Returns the lines with which `--dry-run` describes the steps, without duplicates.
     func dryRunLines(_ paths: SetupPaths) -> [String] {
-        var seen: Set<String> = []
-        return steps.compactMap { $0.dryRunLine(paths) }.filter { seen.insert($0).inserted }
+        steps.compactMap { $0.dryRunLine(paths) }.distinct
     }
 }
 

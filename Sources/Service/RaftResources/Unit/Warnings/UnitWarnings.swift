@@ -187,9 +187,7 @@ extension UnitWarnings {
     static func readText(of path: String) -> String? {
         // Looking below an automount would mount a disk that the leader may be using.
         guard !MountTable.ofThisMachine.isAutomounted(path) else { return nil }
-        return (try? FileUtilities.read(path, atMost: 1 << 18)).map {
-            String(decoding: $0, as: UTF8.self)
-        }
+        return try? FileUtilities.text(of: path, atMost: 1 << 18)
     }
 
     static func readProperties(of unit: String) -> BusValue {
