@@ -23,7 +23,7 @@ struct InterruptionTests {
         rig.leadOn(for: .seconds(1))
         let report = rig.server.makeStateReport(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
-        #expect(report?.suggestedElectionTimeout == .milliseconds(1_240))
+        #expect(report?.suggestedElectionTimeout == .milliseconds(1_510))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")
