@@ -348,7 +348,10 @@ extension StateReport {
     ///
     /// A peer leaves out the name of its unit without marking the report as shortened. Usually a
     /// follower still names it. But after a recovery, terms and indices have so many digits that all
-    /// replies are long. What a leader knows of a failback is left out first, and only it knows that.
+    /// replies are long.
+    ///
+    /// A leader also leaves out the failback without that mark, and no follower can report it
+    /// instead.
     fileprivate var mayLackDetails: Bool {
         let mayLackUnit = isLeader && command != nil && command?.unit == nil
         let mayLackFailback =

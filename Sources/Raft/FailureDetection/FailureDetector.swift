@@ -113,9 +113,11 @@ extension Follower {
 
     /// Whether a refused datagram makes this follower suspect its leader.
     ///
-    /// After a false alarm, it does so only if the leader is silent too. Forged refusals then cannot
-    /// keep disturbing a leader that answers, but a real crash is still noticed long before the
-    /// election timeout.
+    /// After a false alarm, it does so only if the leader is silent too. Suppose that the election
+    /// timeout is 3 s, and that peer 2 has once received a forged refusal for leader 1. Peer 2 then
+    /// ignores refusals until it has sent four probes without an answer, about 170 ms after the
+    /// last heartbeat. So a real crash is noticed long before the timeout, and further forgeries
+    /// can depose peer 1 only if it stalls for that long.
     var believesConnectionRefusal: Bool {
         following?.hasSeenFalseRefusal == false
             || failureDetector.probesSent == FailureDetector.maxProbes

@@ -9,7 +9,10 @@
     package enum SHAInstructions {
         /// Whether this processor has the instructions.
         package static let areAvailable: Bool = {
-            var (eax, ebx, ecx, edx): (UInt32, UInt32, UInt32, UInt32) = (0, 0, 0, 0)
+            var eax: UInt32 = 0
+            var ebx: UInt32 = 0
+            var ecx: UInt32 = 0
+            var edx: UInt32 = 0
             let isKnown = unsafe __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) != 0
             return isKnown && ebx & UInt32(bit_SHA) != 0
         }()
@@ -39,7 +42,10 @@
                     cdgh = twoRounds(cdgh, abef, input)
                     abef = twoRounds(abef, cdgh, Words(input[2], input[3], 0, 0))
                     let next = wordsAfter(first, second, third, fourth)
-                    (first, second, third, fourth) = (second, third, fourth, next)
+                    first = second
+                    second = third
+                    third = fourth
+                    fourth = next
                 }
                 abef &+= before.abef
                 cdgh &+= before.cdgh
