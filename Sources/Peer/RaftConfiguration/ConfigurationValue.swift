@@ -28,8 +28,7 @@ struct ConfigurationValue {
 
     private var foundDescription: String {
         guard let value else { return "nothing" }
-        let text = "\(value)".printable
-        let short = text.count > 60 ? text.prefix(60) + "…" : text[...]
+        let short = "\(value)".printable.excerpt
         return isDefault ? "\(short) (the default)" : short + unusualCharacterHint
     }
 
@@ -152,7 +151,7 @@ extension ConfigurationValue {
 
     private func path(to key: String) -> String {
         let isPlain = !key.isEmpty && key.utf8.allSatisfy { $0.isLetterOrDigit }
-        let step = (isPlain ? key : key.quoted).printable
+        let step = (isPlain ? key : key.quoted).printable.excerpt
         return self.keyPath.isEmpty ? step : "\(self.keyPath).\(step)"
     }
 }

@@ -83,7 +83,7 @@ extension JSONValue {
         var fields: [String: JSONValue] = [:]
         for member in members {
             guard names.contains(member.key) else {
-                throw .invalidJSON("\(subject) has no field \(member.key.quoted)")
+                throw .invalidJSON("\(subject) has no field \(member.key.excerpt.quoted)")
             }
             guard fields.updateValue(member.value, forKey: member.key) == nil else {
                 throw .invalidJSON("\(subject) has the field \(member.key.quoted) twice")

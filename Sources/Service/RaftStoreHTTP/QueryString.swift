@@ -23,7 +23,7 @@ struct QueryString {
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let name = String(parts[0])
             guard names.contains(name) else {
-                throw StoreProblem(.badRequest, "there is no parameter \(name.quoted) here")
+                throw StoreProblem(.badRequest, "there is no parameter \(name.excerpt.quoted) here")
             }
             rawValues[name] = parts.count > 1 ? parts[1] : ""
             let value = try [UInt8](percentEncoded: rawValue(of: name))

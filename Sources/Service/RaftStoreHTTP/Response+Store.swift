@@ -130,7 +130,7 @@ extension Status {
                     + "request \(StoreLimits.requestBytes)",
                 limit: method == .post ? StoreLimits.requestBytes : StoreLimits.valueBytes)
         case .uriTooLong: .tooLarge("a key", limit: StoreLimits.keyBytes)
-        case .headerFieldsTooLarge: StoreProblem(.tooLarge, "the fields are too long")
+        case .headerFieldsTooLarge: StoreProblem(.tooLarge, Limits.store.headLimitMessage)
         case .serviceUnavailable: .busy
         case .requestTimeout: StoreProblem(.badRequest, "the request did not arrive in time")
         case .methodNotAllowed, .notImplemented:

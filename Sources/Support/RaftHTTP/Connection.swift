@@ -192,7 +192,7 @@ struct Connection: Sendable {
     /// afterwards.
     private mutating func refuse(_ status: Status, at now: Instant) {
         queueResponse(
-            limits.makeErrorResponse(status, parser.method),
+            limits.errorResponse(status, to: parser.method),
             for: parser.method == .head ? .head : .get,
             of: parser.path, keepsAlive: false)
         phase = .sending(closes: true, from: now)

@@ -28,7 +28,7 @@ struct ContentParser: Sendable {
     /// The size limit in bytes for a chunk's size line.
     ///
     /// The same limit applies to all trailer fields together.
-    private static let maximumLineBytes = 1_024
+    static let maximumLineBytes = 1_024
 
     /// The part of the body that has been decoded so far.
     private(set) var content: [UInt8] = []

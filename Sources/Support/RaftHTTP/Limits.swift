@@ -24,8 +24,23 @@ package struct Limits: Sendable {
     /// A closure that creates the error response for an invalid or incomplete request.
     ///
     /// Its second argument is the request's method, or `nil` if the method could not be parsed.
-    package var makeErrorResponse: @Sendable (Status, Request.Method?) -> Response = { status, _ in
-        Response(status)
+    /// Without it, the response is plain text.
+    package var makeErrorResponse: (@Sendable (Status, Request.Method?) -> Response)?
+
+    /// The limits on a request's head, in the words of an error message.
+    package var headLimitMessage: String {
+        let trailers = ", and its trailers at most \(ContentParser.maximumLineBytes) bytes"
+        return "a request's head has at most \(headBytes) bytes and \(maximumHeaderFields) fields"
+            + (contentBytes > 0 ? trailers : "")
+    }
+
+    /// Returns the response to an invalid or incomplete request.
+    func errorResponse(_ status: Status, to method: Request.Method?) -> Response {
+        if let makeErrorResponse { return makeErrorResponse(status, method) }
+        guard status == .headerFieldsTooLarge || status == .uriTooLong else {
+            return Response(status)
+        }
+        return Response(status, .text, "\(status.text): \(headLimitMessage)\n")
     }
 
     /// The request methods that the server accepts.

@@ -107,7 +107,7 @@ extension [UInt8] {
 
 extension Status {
     /// The status code and its reason phrase, such as `200 OK`.
-    fileprivate var text: String { String(rawValue) + " " + reason }
+    var text: String { String(rawValue) + " " + reason }
 }
 
 /// A server-sent event for a browser's `EventSource` (HTML Living Standard, §9.2).

@@ -76,7 +76,9 @@ package struct JSONParser {
 extension JSONParser {
     private mutating func scanValue(depth: Int) throws(JSONSyntaxError) {
         skipSpace()
-        guard depth <= Self.maximumDepth else { throw syntaxError(expected: "no deeper nesting") }
+        guard depth <= Self.maximumDepth else {
+            throw syntaxError(expected: "a nesting of at most \(Self.maximumDepth) levels")
+        }
         let start = position
         switch currentByte {
         case UInt8(ascii: "{"): try scanObject(depth: depth)

@@ -279,6 +279,9 @@ struct InvalidConfigurationTests {
                 "electionTimeoutMilisecond: unknown key; "
                     + "did you mean electionTimeoutMilliseconds? \(allKeys)"),
             InvalidConfiguration(
+                String(repeating: "x", count: 5_000), "7",
+                "\(String(repeating: "x", count: 60))…: unknown key; \(note) \(allKeys)"),
+            InvalidConfiguration(
                 "a b", "7", "\"a b\": unknown key; \(note) \(allKeys)"),
             InvalidConfiguration(
                 "", "7", "\"\": unknown key; \(note) \(allKeys)"),

@@ -36,7 +36,7 @@ struct InvalidJSONTests {
                     + "found the end of the file"),
             InvalidConfiguration(
                 file: String(repeating: #"{"a":"#, count: 33) + "1",
-                #"line 1, column 166: expected no deeper nesting, found "1""#),
+                #"line 1, column 166: expected a nesting of at most 32 levels, found "1""#),
         ])
     func position(_ invalid: InvalidConfiguration) {
         let error = #expect(throws: ConfigurationError.self) { try configuration(invalid.json) }

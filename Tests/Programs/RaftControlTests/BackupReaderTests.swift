@@ -102,7 +102,7 @@ struct BackupReaderTests {
         }
         #expect(problem(line(1, 65_537))?.message == "f, line 1: a value has at most 65536 bytes")
         let long = problem(line(1, 1 << 20))
-        #expect(long?.message.hasPrefix("f, line 1: the line is longer than any key") == true)
+        #expect(long?.message.hasPrefix("f, line 1: the line is longer than 1 MiB;") == true)
         let full = problem((1...65).flatMap { line($0, 65_536) })
         #expect(full?.kind == .full)
         #expect(full?.message.hasPrefix("f, line 64: ") == true)

@@ -60,6 +60,13 @@ struct InvitationTests {
         }
     }
 
+    @Test("input that is longer than any invitation is rejected, and the error names the limit")
+    func oversized() {
+        let input = [UInt8](repeating: UInt8(ascii: " "), count: Invitation.maximumSize + 1)
+        let error = #expect(throws: CommandError.self) { try Invitation(input) }
+        #expect(error?.description.hasPrefix("the input is longer than the 16 MiB") == true)
+    }
+
     @Test(
         "an invitation is parsed despite surrounding text, a byte order mark or UTF-16 encoding",
         arguments: ["", "\u{feff}", "Welcome {db1}\r\n"], ["", "\r\nConnection {1} closed.\r\n"])

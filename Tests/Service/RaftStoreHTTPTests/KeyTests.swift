@@ -128,6 +128,28 @@ struct KeyTests {
         }
     }
 
+    @Test("the errors for long headers and for deep JSON name their limits")
+    func namedLimits() {
+        var rig = StoreHTTPRig()
+        let long = rig.ask("GET /store/a", "A: " + String(repeating: "b", count: 16_384))
+        #expect(long?.status == 431)
+        #expect(long?.body.contains("at most 16384 bytes and 64 fields") == true)
+        let deep = rig.ask("POST /store", content: String(repeating: "[", count: 40))
+        #expect(deep?.body.contains("a nesting of at most 32 levels") == true)
+    }
+
+    @Test("an error quotes only the beginning of an unknown field or parameter")
+    func longNames() {
+        var rig = StoreHTTPRig()
+        let name = String(repeating: "n", count: 5_000)
+        let answers = [
+            rig.ask("POST /store", content: #"{"\#(name)":1}"#), rig.ask("GET /store?\(name)=1"),
+        ]
+        for answer in answers {
+            #expect(answer?.body.contains("\"\(name.prefix(60))…") == true)
+        }
+    }
+
     @Test("a full store returns 507 but accepts changes that shrink it")
     func full() {
         var rig = StoreHTTPRig()

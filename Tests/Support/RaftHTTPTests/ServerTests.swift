@@ -116,6 +116,19 @@ struct ServerTests {
         }
     }
 
+    @Test(
+        "the response to an oversized head names the limits",
+        arguments: [
+            "GET /" + String(repeating: "b", count: 16_384),
+            "GET / HTTP/1.1\r\n" + String(repeating: "A: b\r\n", count: 66),
+        ])
+    func oversizedHead(text: String) {
+        var server = HTTPServer()
+        server.openConnection(1, at: .zero)
+        server.receive(Array(text.utf8), from: 1, at: .zero)
+        #expect(server.text(1).hasSuffix("head has at most 16384 bytes and 64 fields\n"))
+    }
+
     @Test("pipelined requests are answered in order, each after the previous response was read")
     func pipelining() {
         var server = HTTPServer()

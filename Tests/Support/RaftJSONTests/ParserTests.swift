@@ -59,7 +59,7 @@ struct ParserTests {
             InvalidJSON(#"["\q"]"#, 3, "an escape that JSON knows"),
             InvalidJSON(#"["\u12g4"]"#, 4, "four hexadecimal digits"),
             InvalidJSON(#"["\ud83d"]"#, 8, "a whole character before this"),
-            InvalidJSON(deep, 97, "no deeper nesting"),
+            InvalidJSON(deep, 97, "a nesting of at most 32 levels"),
         ])
     func refusals(_ refused: InvalidJSON) {
         let problem = #expect(throws: JSONSyntaxError.self) {

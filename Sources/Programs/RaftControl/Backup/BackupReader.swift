@@ -79,8 +79,8 @@ struct BackupReader {
         guard text.count <= Self.maximumLineLength else {
             throw StoreProblem(
                 .tooLarge,
-                "\(location): the line is longer than any key and value; import takes one object "
-                    + "on each line")
+                "\(location): the line is longer than \(Self.maximumLineLength >> 20) MiB; import takes "
+                    + "one object on each line")
         }
         let line: BackupLine
         do throws(BackupLine.ParseError) {

@@ -140,6 +140,11 @@ extension Invitation {
     init(_ bytes: [UInt8]) throws(CommandError) {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
+        guard bytes.count <= Self.maximumSize else {
+            throw CommandError(
+                "the input is longer than the \(Self.maximumSize >> 20) MiB that an invitation can "
+                    + "have; \(remedy)")
+        }
         let damaged = CommandError(
             "the input is not an invitation, or was cut or altered; \(remedy)")
         guard let text = bytes.decodedText else {
