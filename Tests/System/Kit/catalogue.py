@@ -6,12 +6,16 @@ usage: catalogue.py Sources/MODULE/MODULE.docc COPY
 The articles are also read on a code host, where a link names a file. DocC would take that for a web
 address. In the copy, a link to an article of the same catalogue is one that DocC follows and checks. Of
 any other link to a file, only the words remain.
+
+A code host shows README.md as the first page of a folder, whereas DocC wants the catalogue's name for
+that page. So the copy of README.md is called MODULE.md.
 """
 
 import os
 import re
 import shutil
 import sys
+from pathlib import Path
 
 import links
 
@@ -35,8 +39,9 @@ def reference_to(link, page):
     if "/" in path or path and not path.endswith(".md"):
         return None
     target = os.path.join(os.path.dirname(page), path) if path else page
+    name = Path(target).parent.stem if Path(target).stem == "README" else Path(target).stem
     # A link within a page names the page too, or DocC would take "#Start-here" for a link to the page "Start".
-    return os.path.basename(target).removesuffix(".md") + (f"#{heading(target, anchor)}" if anchor else "")
+    return name + (f"#{heading(target, anchor)}" if anchor else "")
 
 
 def heading(path, anchor):
@@ -62,6 +67,9 @@ def main():
         for one in names:
             if one.endswith(".md"):
                 translate(os.path.join(directory, one))
+    first_page = Path(copy, "README.md")
+    if first_page.exists():
+        first_page.rename(first_page.with_stem(Path(source).stem))
     return 0
 
 

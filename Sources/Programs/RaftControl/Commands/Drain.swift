@@ -74,7 +74,9 @@ extension Command {
                 machine even if another is preferred. A failed run or a change of the leader in that
                 time undoes the drain. The time is added to --timeout. After it, drain waits until
                 the next health check has passed or the run has ended, however long the check's
-                interval is.
+                interval is. A crash during that wait undoes the drain too, but a worker that exits
+                with 0 does not, except under --on-exit exit. With that option, choose an interval
+                that lets the check pass before the worker exits.
 
                 Ctrl-C and SIGTERM lift an unfinished drain, and move the service back if a run has
                 failed. The end of an ssh connection does not stop the command. If somebody runs

@@ -27,6 +27,11 @@ extension Command {
                 without a check failed soon after its start. "So far" means that the outage is not
                 over. A hyphen or "unknown" stands for a value that the peers could not measure.
 
+                If all peers were down, as in a power cut, each one measures the outage with its wall
+                clock, and history shows the median, which may be 30 s too long. A machine without a
+                hardware clock boots with the wrong time. Its figure is corrected if the clock is set
+                within ten minutes of the boot, but the journal keeps the first one.
+
                 Each raftd keeps the last 256 outages on its disk, and adds up those of a crash
                 loop in one line. It forgets other changes of leader when it restarts. A program
                 that uses the library keeps both only in memory.

@@ -4,7 +4,7 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// Checks that a paused leader begins a hand-over only for a reason that the manual lists.
+/// Checks that a paused leader begins a hand-over only for a reason in `raftctl pause --help`.
 ///
 /// A leader that dies or loses its lease hands nothing over, so this checker does not see it.
 struct PauseChecker: Sendable {

@@ -6,7 +6,7 @@ internal import RaftService
 extension SimulatedOperator {
     /// The longest delay of a failback that a run can cause, in microseconds.
     ///
-    /// These are the manual's 17 minutes. No run keeps a machine broken for long enough to reach the
+    /// This is 1,000 s and the usual 30 s. No run keeps a machine broken for long enough to reach the
     /// wait of an hour, which `PreferredMachineTests` covers.
     static let longestFailback: Int64 = 1_035_000_000
 
@@ -19,7 +19,7 @@ extension SimulatedOperator {
         settings.checksMachines ? .zero : cluster.guardPlan.check?.startupGrace ?? .zero
     }
 
-    /// Checks the rule of the manual, whatever has happened on the preferred machine before.
+    /// Checks the rule in Algorithm.md, whatever has happened on the preferred machine before.
     ///
     /// After a healthy minute, the service returns from its first failure in 30 s, and from the next
     /// two in 40 s and 50 s. A failback waits for a slow start on another machine: for up to a

@@ -42,7 +42,7 @@ extension SimulatedOperator {
         }
     }
 
-    /// Returns whether the manual lets this defect move a paused service.
+    /// Returns whether `raftctl pause --help` lets this defect move a paused service.
     private func mayMoveDuringPause(for defect: ServiceDefect) -> Bool {
         guard let command = settings.command, command.plan.service == .command else { return false }
         if case .exits = defect { return command.exitPolicy != .restart }

@@ -68,7 +68,7 @@ extension SimulatedOperator {
 
     /// Returns how long a leader may take to yield, or else must stay, in microseconds.
     ///
-    /// The random faults may have made the service fail any number of times, so the manual's longest
+    /// The random faults may have made the service fail any number of times, so the longest
     /// delay applies. `verifyFailbackDelays()` checks the exact ones.
     private func timeToWatch(_ leader: Int) -> Int64 {
         let mayHaveFailed = settings.command != nil && mustYieldToHigherPriority(leader)
