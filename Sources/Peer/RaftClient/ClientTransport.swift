@@ -101,7 +101,7 @@ package struct ClientTransport: ~Copyable {
     {
         let index = request.peerIndex
         let sequence = request.sequence
-        let wantsCheckOutput = wantsCheckOutput && [.state, .lease, .paths].contains(request.query)
+        let wantsCheckOutput = wantsCheckOutput && request.query.asksForState
         var bytes = encode(
             request.query, sequence, in: request.bytes, wantsCheckOutput: wantsCheckOutput)
         if request.query.changesReceiver {

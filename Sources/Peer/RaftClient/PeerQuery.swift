@@ -24,11 +24,8 @@ package struct PeerQuery: Sendable {
         /// A short request also limits the length of the reply.
         fileprivate(set) var usesShortDatagrams = false
 
-        /// Whether the peer's state report was too long for a reply of the usual length.
-        ///
-        /// A reply is never longer than its request. So if this is true, the client pads the first
-        /// attempt of each request to the maximum length.
-        fileprivate(set) var needsLongReplies = false
+        /// Whether the client has already asked again because a state report was shortened.
+        fileprivate var hasRejectedShortenedReport = false
 
         /// The time at which to send the next request.
         ///
@@ -62,7 +59,8 @@ package struct PeerQuery: Sendable {
             var bytes =
                 usesShortDatagrams
                 ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
-            if needsLongReplies, attempt == 0 { bytes = Limits.datagramBytes }
+            // A reply is never longer than its request, and a report often needs more room.
+            if query.asksForState, attempt == 0 { bytes = Limits.datagramBytes }
             nextSendTime = now + policy.retryDelay(after: attempt)
             attempt += 1
             return Request(peerIndex: index, query: query, sequence: sequence, bytes: bytes)
@@ -179,9 +177,10 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
-        if case .state(let report) = reply, report.mayLackDetails, !targets[index].needsLongReplies
+        if case .state(let report) = reply, report.isShortened,
+            !targets[index].hasRejectedShortenedReport
         {
-            targets[index].needsLongReplies = true
+            targets[index].hasRejectedShortenedReport = true
             return scheduleRequest(targets[index].query, to: index, at: now)
         }
         let received = ReceivedReply(
@@ -340,23 +339,5 @@ package struct RetryPolicy: Hashable, Sendable {
     /// Returns how long to wait for a reply to the given attempt, where the first attempt is 0.
     package func retryDelay(after attempt: Int) -> Duration {
         retries[min(attempt, retries.count - 1)]
-    }
-}
-
-extension StateReport {
-    /// Whether a longer reply might say more.
-    ///
-    /// A peer leaves out the name of its unit without marking the report as shortened. Usually a
-    /// follower still names it. But after a recovery, terms and indices have so many digits that all
-    /// replies are long.
-    ///
-    /// A leader also leaves out the failback without that mark, and no follower can report it
-    /// instead.
-    fileprivate var mayLackDetails: Bool {
-        let mayLackUnit = isLeader && command != nil && command?.unit == nil
-        let mayLackFailback =
-            isLeader && command != nil && priority != nil && failback == nil
-            && blockedFailbacks.isEmpty
-        return isShortened || mayLackFailback || mayLackUnit && term >= Term(1_000_000)
     }
 }

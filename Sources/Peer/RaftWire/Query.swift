@@ -87,6 +87,9 @@ package enum Query: Hashable, Sendable {
     /// other reply.
     package var asksForPage: Bool { datagramBytes > Limits.queryBytes }
 
+    /// Whether the reply is a ``StateReport``.
+    package var asksForState: Bool { [.state, .lease, .paths].contains(self) }
+
     /// Whether the client must have the cluster's key, because the query changes something or reads
     /// protected data.
     package var isPrivileged: Bool { rpc.isPrivileged }

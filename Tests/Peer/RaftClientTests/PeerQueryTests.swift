@@ -61,7 +61,7 @@ struct PeerQueryTests {
         var query = query(of: 1)
         var short = report(NodeID(1), .follower, 1, leader: nil)
         short.isShortened = true
-        #expect(query.takeDueRequests(at: instant(0)).map(\.bytes) == [768])
+        _ = query.takeDueRequests(at: instant(0))
         query.handle(.reply(.state(short), from: 0, sequence: 100), at: instant(1))
         #expect(query.targets[0].replies.isEmpty)
         #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == [1_200])
@@ -72,30 +72,12 @@ struct PeerQueryTests {
     }
 
     @Test(
-        "the client asks a leader again if its reply may have had no room for the unit's name",
-        arguments: [nil, "nginx"])
-    func omittedUnit(unit: String?) {
-        var query = query(of: 1)
-        var state = report(NodeID(1), .leader, 32_518_510, leader: NodeID(1))
-        state.command = CommandReport(state: .running, timeInState: .zero)
-        state.command?.unit = unit
-        _ = query.takeDueRequests(at: instant(0))
-        query.handle(.reply(.state(state), from: 0, sequence: 100), at: instant(1))
-        #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == (unit == nil ? [1_200] : []))
-    }
-
-    @Test(
-        "the client asks a leader again if its reply may have had no room for the failback",
-        arguments: [(nil, false, []), (1, false, [1_200]), (1, true, [])] as [(Int?, Bool, [Int])])
-    func omittedFailback(priority: Int?, isReported: Bool, bytes: [Int]) {
-        var query = query(of: 1)
-        var state = report(NodeID(1), .leader, 4, leader: NodeID(1))
-        state.command = CommandReport(state: .running, timeInState: .zero)
-        state.priority = priority
-        if isReported { state.blockedFailbacks = [BlockedFailback(to: NodeID(2), by: .heldBack)] }
-        _ = query.takeDueRequests(at: instant(0))
-        query.handle(.reply(.state(state), from: 0, sequence: 100), at: instant(1))
-        #expect(query.takeDueRequests(at: instant(1)).map(\.bytes) == bytes)
+        "the first request for the state leaves room for every detail, and its retry fits a narrow path",
+        arguments: [Query.state, .lease, .paths])
+    func roomForDetails(question: Query) {
+        var query = query(of: 1, question)
+        #expect(query.takeDueRequests(at: instant(0)).map(\.bytes) == [1_200])
+        #expect(query.takeDueRequests(at: instant(50)).map(\.bytes) == [768])
     }
 
     @Test("a paginated reply that never ends is abandoned after 4,096 pages")

@@ -52,7 +52,7 @@ extension Finding.Code {
 
     /// The round trip from the client's machine to a peer is too long for the election timeout.
     package static let slowRoundTrip = Finding.Code(
-        "slowRoundTrip", .fault, causes: [.anywhere(.tooFar)]
+        "slowRoundTrip", .fault, causes: [.anywhere(.tooFar), .onSamePeers(.narrowPath)]
     ) {
         Sentence(
             "the round trip to \($0.names) is too long for the timing",
