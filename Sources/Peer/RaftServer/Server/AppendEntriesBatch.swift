@@ -18,6 +18,8 @@ struct AppendEntriesBatch {
     private(set) var sequence: UInt64
     /// The position of the batch's last datagram in the step's list of inputs.
     private(set) var inputIndex: Int
+    /// The position of the last datagram that did not have to be fully decoded, if any.
+    fileprivate private(set) var lastBurstInput: Int?
 
     /// The last fully decoded datagram, and how its sender was authenticated.
     ///
@@ -77,6 +79,7 @@ struct AppendEntriesBatch {
             return false
         }
         self.inputIndex = inputIndex
+        lastBurstInput = inputIndex
         return true
     }
 
@@ -88,6 +91,11 @@ struct AppendEntriesBatch {
                 term: last.term, leader: last.leader, previous: previous, entries: entries,
                 commit: last.commit, cause: last.cause, roundTrip: last.roundTrip))
     }
+}
+
+extension ServerStep {
+    /// Whether the current input has done nothing but add its entries to the batch.
+    package var hasOnlyExtendedBatch: Bool { appendEntriesBatch?.lastBurstInput == inputIndex }
 }
 
 extension RaftServer {

@@ -109,7 +109,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         command?.reportAvailability(to: &peer, systemState, at: step.now)
         for input in inputs {
             handleInput(input, &step)
-            syncPeerAndService(&step)
+            // A large value comes in 150 datagrams, which change nothing until their batch ends.
+            if !step.peer.hasOnlyExtendedBatch { syncPeerAndService(&step) }
             step.peer.inputIndex += 1
         }
         if let pending = command?.pendingNetworkProblem {
