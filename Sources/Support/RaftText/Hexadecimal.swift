@@ -18,7 +18,7 @@ package enum Hexadecimal {
         _ number: some UnsignedInteger & FixedWidthInteger, count: Int, to text: inout [UInt8]
     ) {
         let start = text.count
-        text += [UInt8](repeating: 0, count: count)
+        text += repeatElement(0, count: count)
         var digits = text.mutableSpan
         var rest = number
         for position in (start..<(start + count)).reversed() {
@@ -32,15 +32,19 @@ package enum Hexadecimal {
     ///
     /// Returns `nil` if any byte is not such a digit, or if there are too many digits for the type.
     @inlinable package static func parseNumber<Number: UnsignedInteger & FixedWidthInteger>(
-        _ digits: ArraySlice<UInt8>
+        _ digits: Span<UInt8>
     ) -> Number? {
         guard digits.count * 4 <= Number.bitWidth else { return nil }
         var number: Number = 0
-        for digit in digits {
-            guard digit == digit.lowercased, let value = digit.hexadecimalValue else { return nil }
-            number = number << 4 | Number(value)
+        var validCount = 0
+        // The digits of a signature are random, so a branch for letters would often be mispredicted.
+        for index in digits.indices {
+            let digit = digits[index]
+            validCount &+= digit.isDigit ? 1 : 0
+            validCount &+= digit &- UInt8(ascii: "a") < 6 ? 1 : 0
+            number = number << 4 | Number(digit & 15 &+ digit >> 6 &* 9)
         }
-        return number
+        return validCount == digits.count ? number : nil
     }
 
     /// Parses pairs of digits in either case, or returns `nil` if the text has anything else.

@@ -25,10 +25,11 @@ struct ASCIITests {
     func parsing() {
         #expect(Hexadecimal.parseBytes("0aFf".utf8) == [10, 255])
         for text in ["0", "+1", "0g", "0a 1"] { #expect(Hexadecimal.parseBytes(text.utf8) == nil) }
-        let numbers: [UInt8?] = ["fe", "Fe", "100"].map {
-            Hexadecimal.parseNumber(ArraySlice($0.utf8))
+        let numbers: [UInt8?] = ["fe", "09", "a0", "Fe", "100", "0g", "0`", "0:", "0/"].map {
+            let digits = Array($0.utf8)
+            return Hexadecimal.parseNumber(digits.span)
         }
-        #expect(numbers == [254, nil, nil])
+        #expect(numbers == [254, 9, 160, nil, nil, nil, nil, nil, nil])
         #expect(["09af", "09aF", "g"].map(Hexadecimal.isLowercase) == [true, false, false])
     }
 }

@@ -8,7 +8,7 @@ package struct SHA256: Sendable {
     static let blockBytes = 64
 
     private var state = initialState
-    /// A buffer for the bytes that do not fill a whole block yet.
+    /// A buffer for the bytes that do not fill a whole block yet, followed by zeros.
     private var block = InlineArray<64, UInt8>(repeating: 0)
     private var bufferedCount = 0
     private var messageBytes: UInt64 = 0
@@ -29,13 +29,15 @@ package struct SHA256: Sendable {
         messageBytes &+= UInt64(piece.count)
         var next = 0
         while next < piece.count {
-            if bufferedCount == 0, piece.count - next >= Self.blockBytes {
-                let end = piece.count - (piece.count - next) % Self.blockBytes
-                Self.compress(piece.extracting(next..<end), &state)
-                next = end
+            let start = next
+            if bufferedCount == 0, piece.count - start >= Self.blockBytes {
+                next = piece.count - (piece.count - start) % Self.blockBytes
+                Self.compress(piece.extracting(start..<next), &state)
             } else {
-                bufferByte(piece[next])
-                next += 1
+                next = min(piece.count, start + Self.blockBytes - bufferedCount)
+                for index in start..<next { block[bufferedCount + index - start] = piece[index] }
+                bufferedCount += next - start
+                if bufferedCount == Self.blockBytes { compressBuffer() }
             }
         }
     }
@@ -49,21 +51,20 @@ package struct SHA256: Sendable {
     /// expressed using a binary representation."
     func digest() -> Digest {
         var padded = self
-        padded.bufferByte(0x80)
-        while padded.bufferedCount != Self.blockBytes - 8 { padded.bufferByte(0) }
-        for shift in stride(from: 56, through: 0, by: -8) {
-            padded.bufferByte(UInt8(truncatingIfNeeded: (messageBytes &* 8) >> UInt64(shift)))
+        padded.block[bufferedCount] = 0x80
+        if bufferedCount >= Self.blockBytes - 8 { padded.compressBuffer() }
+        for index in 0..<8 {
+            padded.block[Self.blockBytes - 1 - index] = UInt8(
+                truncatingIfNeeded: (messageBytes &* 8) >> (8 * index))
         }
+        padded.compressBuffer()
         return Digest(words: padded.state)
     }
 
-    private mutating func bufferByte(_ byte: UInt8) {
-        block[bufferedCount] = byte
-        bufferedCount += 1
-        if bufferedCount == Self.blockBytes {
-            Self.compress(block.span, &state)
-            bufferedCount = 0
-        }
+    private mutating func compressBuffer() {
+        Self.compress(block.span, &state)
+        block = InlineArray(repeating: 0)
+        bufferedCount = 0
     }
 
     /// The initial hash value of SHA-256 (FIPS 180-4 §5.3.3).
@@ -99,8 +100,10 @@ extension SHA256 {
 package struct Digest: Sendable {
     let words: SIMD8<UInt32>
 
-    package var bytes: [UInt8] {
-        (0..<32).map { UInt8(truncatingIfNeeded: words[$0 / 4] >> (24 - $0 % 4 * 8)) }
+    package var bytes: [UInt8] { (0..<32).map(byte) }
+
+    fileprivate func byte(at index: Int) -> UInt8 {
+        UInt8(truncatingIfNeeded: words[index / 4] >> (24 - index % 4 * 8))
     }
 
     /// The first 128 bits of the digest as a big-endian number.
@@ -149,7 +152,8 @@ struct HMAC: Hashable, Sendable {
         var inner = SHA256(inner)
         inner.update(message)
         var outer = SHA256(outer)
-        outer.update(inner.digest().bytes)
+        let innerCode = InlineArray<32, UInt8>(inner.digest().byte)
+        outer.update(innerCode.span)
         return outer.digest()
     }
 }

@@ -62,9 +62,9 @@ extension Signature {
     init?(endOf datagram: [UInt8]) {
         let count = Self.lengthWithoutPadding(datagram)
         guard count > Self.byteCount else { return nil }
-        var reader = SignatureReader(rest: datagram[(count - Self.byteCount)..<count])
-        guard reader.consume(Self.memberPrefix), let letter = reader.rest.popFirst(),
-            let kind = Kind(rawValue: Unicode.Scalar(letter)),
+        var reader = SignatureReader(datagram: datagram, offset: count - Self.byteCount)
+        guard reader.consume(Self.memberPrefix),
+            let kind = Kind(rawValue: reader.readCharacter()),
             let keyID: UInt32 = reader.readNumber(digits: 8),
             let sender: UInt64 = reader.readNumber(digits: 16), sender != 0,
             let receiver: UInt64 = reader.readNumber(digits: 16),
@@ -118,7 +118,7 @@ extension Signature {
         let tag = key.authenticationCode(of: bytes.span).leading128Bits
         Hexadecimal.appendDigits(tag, count: tagDigits, to: &bytes)
         bytes += memberSuffix
-        bytes += [UInt8](repeating: UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
+        bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
         return bytes
     }
 
@@ -129,24 +129,30 @@ extension Signature {
 }
 
 /// Reads the fields of a signature from left to right.
+///
+/// The datagram must have room for a whole signature after the first `offset`.
 private struct SignatureReader {
-    var rest: ArraySlice<UInt8>
+    let datagram: [UInt8]
+    var offset: Int
 
-    /// Skips the given bytes if they come next, and returns whether they did.
+    /// Skips as many bytes as are given, and returns whether they were these.
     mutating func consume(_ bytes: [UInt8]) -> Bool {
-        guard rest.starts(with: bytes) else { return false }
-        rest.removeFirst(bytes.count)
-        return true
+        defer { offset += bytes.count }
+        return bytes.indices.allSatisfy { datagram[offset + $0] == bytes[$0] }
+    }
+
+    mutating func readCharacter() -> Unicode.Scalar {
+        defer { offset += 1 }
+        return Unicode.Scalar(datagram[offset])
     }
 
     /// Reads a dot followed by a hexadecimal number with the given number of digits.
     ///
     /// Returns `nil` if anything else comes next.
     mutating func readNumber<Number: UnsignedInteger & FixedWidthInteger>(digits: Int) -> Number? {
-        guard rest.first == UInt8(ascii: "."), rest.count > digits else { return nil }
-        rest.removeFirst()
-        defer { rest.removeFirst(digits) }
-        return Hexadecimal.parseNumber(rest.prefix(digits))
+        guard readCharacter() == "." else { return nil }
+        offset += digits
+        return Hexadecimal.parseNumber(datagram.span.extracting((offset - digits)..<offset))
     }
 }
 

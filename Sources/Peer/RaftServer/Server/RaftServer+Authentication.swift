@@ -11,20 +11,12 @@ extension RaftServer {
     mutating func authenticateDatagram(
         _ datagram: IncomingDatagram, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
-        let claimed = UnverifiedSignature(endOf: datagram.bytes)
         guard authentication.hasKeys else {
-            try rejectIfSenderRequiresKeys(claimed, from: peer, &step)
+            try rejectIfSenderRequiresKeys(datagram, from: peer, &step)
             return .notNeeded
         }
         guard let peer else { return try authenticateClient(datagram, at: step.now) }
-        guard let claimed else {
-            guard !authentication.acceptsUnsigned else { return .unsignedAccepted }
-            // The sender must be the peer itself, because a client on the same machine uses a
-            // different port.
-            step.log(authentication.reportProblem(.unsigned(peer), at: step.now))
-            throw .unauthenticated
-        }
-        return try authenticatePeer(datagram, claimed, from: peer, &step)
+        return try authenticatePeer(datagram, from: peer, &step)
     }
 
     /// Drops a datagram if its sender requires signatures and this peer has no keys.
@@ -32,16 +24,17 @@ extension RaftServer {
     /// The sender rejects this peer's unsigned datagrams anyway. Dropping datagrams in both
     /// directions makes both peers notice the mismatch.
     private mutating func rejectIfSenderRequiresKeys(
-        _ claimed: UnverifiedSignature?, from peer: NodeID?, _ step: inout ServerStep
+        _ datagram: IncomingDatagram, from peer: NodeID?, _ step: inout ServerStep
     ) throws(DropReason) {
-        guard let peer, claimed?.refusesUnsigned == true else { return }
+        guard let peer, UnverifiedSignature(endOf: datagram.bytes)?.refusesUnsigned == true else {
+            return
+        }
         step.log(authentication.reportProblem(.noKeysHere(peer), at: step.now))
         throw .unauthenticated
     }
 
     private mutating func authenticatePeer(
-        _ datagram: IncomingDatagram, _ claimed: UnverifiedSignature, from peer: NodeID,
-        _ step: inout ServerStep
+        _ datagram: IncomingDatagram, from peer: NodeID, _ step: inout ServerStep
     ) throws(DropReason) -> SenderProof? {
         guard
             let reception = authentication.authenticator?.receiveDatagram(
@@ -63,6 +56,12 @@ extension RaftServer {
             countExpectedReplay()
             return nil
         case .dropped(let reason):
+            guard let claimed = UnverifiedSignature(endOf: datagram.bytes) else {
+                // The sender must be the peer itself, because a client on the same machine uses a
+                // different port.
+                step.log(authentication.reportProblem(.unsigned(peer), at: step.now))
+                throw .unauthenticated
+            }
             if authentication.authenticator?.hasKey(claimed.key) == false {
                 step.log(authentication.reportProblem(.otherKey(peer, claimed.key), at: step.now))
             }
