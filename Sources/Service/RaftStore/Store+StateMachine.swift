@@ -24,8 +24,7 @@ extension Store: StateMachine {
             writer.add(request.index.number)
             writer.add(byteString: outcomes.outcomes[request.number]?.encoded ?? [])
         }
-        for key in keys() {
-            guard let entry = entries[key] else { continue }
+        for (key, entry) in entries {
             writer.add(byteString: key.bytes)
             writer.add(entry.revision.number)
             writer.add(byteString: entry.value)
@@ -55,7 +54,7 @@ extension Store: StateMachine {
             let revision = try reader.readIndex()
             let value = try reader.readByteString()
             store.size += StoreLimits.storageCost(of: key, value)
-            store.entries[key] = Entry(value: value, revision: revision)
+            _ = store.entries.updateValue(Entry(value: value, revision: revision), forKey: key)
         }
         return store
     }

@@ -31,7 +31,7 @@ package struct Store: Hashable, Sendable {
         }
     }
 
-    package internal(set) var entries: [StoreKey: Entry] = [:]
+    package internal(set) var entries = SortedEntries()
 
     /// The index of the last log entry that changed or deleted any key.
     package internal(set) var revision = LogIndex.zero
@@ -51,9 +51,21 @@ package struct Store: Hashable, Sendable {
     /// Creates an empty store.
     package init() {}
 
+    /// Returns the revision of a key, which is zero if the key does not exist.
+    package func revision(of key: StoreKey) -> LogIndex { entries[key]?.revision ?? .zero }
+
     /// Returns the keys that begin with the prefix, sorted by their bytes.
     package func keys(withPrefix prefix: StoreKey.Prefix = "") -> [StoreKey] {
-        entries.keys.filter { $0.bytes.starts(with: prefix.bytes) }.sorted()
+        entries.elements(withPrefix: prefix).map(\.key)
+    }
+
+    /// A copy of the store that is only good for reading, for use on another thread.
+    ///
+    /// It lacks the recent outcomes, because the next transaction would have to copy all of them.
+    package var copyForReading: Store {
+        var copy = self
+        copy.outcomes = RecentOutcomes()
+        return copy
     }
 
     /// Applies a transaction atomically, making either all of its changes or none.
@@ -85,24 +97,28 @@ package struct Store: Hashable, Sendable {
     ) -> StoreOutcome {
         if let term = transaction.term, term != position.term { return .fenced(position.term) }
         for condition in transaction.conditions {
-            let found = entries[condition.key]?.revision ?? .zero
+            let found = revision(of: condition.key)
             guard condition.isMet(by: found) else { return .conflict(condition.key, found) }
         }
-        let growth = growthInBytes(from: transaction.changes)
-        guard growth <= 0 || size + growth <= StoreLimits.storeBytes else { return .full }
+        guard hasRoom(for: transaction.changes) else { return .full }
         for change in transaction.changes { applyChange(change, at: position.index) }
         return .done(revision)
     }
 
-    /// Returns the number of bytes by which these changes would grow the store, which is negative
-    /// if the store would shrink.
-    private func growthInBytes(from changes: [StoreChange]) -> Int {
-        changes.reduce(0) { growth, change in
-            let old =
-                entries[change.key].map { StoreLimits.storageCost(of: change.key, $0.value) } ?? 0
-            guard case .put(let key, let value) = change else { return growth - old }
-            return growth - old + StoreLimits.storageCost(of: key, value)
+    /// Returns whether these changes keep the store within its size limit, or do not let it grow.
+    private func hasRoom(for changes: [StoreChange]) -> Bool {
+        var added = 0
+        for case .put(let key, let value) in changes {
+            added += StoreLimits.storageCost(of: key, value)
         }
+        // The old values have to be looked up only if the store is nearly full.
+        if size + added <= StoreLimits.storeBytes { return true }
+        var freed = 0
+        for change in changes {
+            guard let old = entries[change.key] else { continue }
+            freed += StoreLimits.storageCost(of: change.key, old.value)
+        }
+        return added <= freed || size + added - freed <= StoreLimits.storeBytes
     }
 
     private mutating func applyChange(_ change: StoreChange, at index: LogIndex) {

@@ -21,8 +21,17 @@ package struct StoreKey: Hashable, Comparable, Sendable, CustomStringConvertible
     /// Creates a key from a string, or returns `nil` if the string is not a valid key.
     package init?(_ name: String) { self.init(Array(name.utf8)) }
 
-    package static func < (one: StoreKey, other: StoreKey) -> Bool {
-        one.bytes.lexicographicallyPrecedes(other.bytes)
+    package static func < (one: StoreKey, other: StoreKey) -> Bool { one.precedes(other.bytes) }
+
+    /// Returns whether this key sorts before these bytes.
+    ///
+    /// Keys often share a long prefix, which this method skips eight bytes at a time.
+    func precedes(_ other: [UInt8]) -> Bool {
+        let common = min(bytes.count, other.count)
+        var offset = 0
+        while offset + 8 <= common, bytes.word(at: offset) == other.word(at: offset) { offset += 8 }
+        while offset < common, bytes[offset] == other[offset] { offset += 1 }
+        return offset < common ? bytes[offset] < other[offset] : bytes.count < other.count
     }
 
     package var description: String { String(decoding: bytes, as: UTF8.self) }
@@ -36,6 +45,13 @@ package struct StoreKey: Hashable, Comparable, Sendable, CustomStringConvertible
         package init(_ bytes: [UInt8]) { self.bytes = bytes }
 
         package init(stringLiteral text: String) { bytes = Array(text.utf8) }
+    }
+}
+
+extension [UInt8] {
+    /// Returns the eight bytes at this offset, which must all exist, as one number.
+    fileprivate func word(at offset: Int) -> UInt64 {
+        unsafe withUnsafeBytes { unsafe $0.loadUnaligned(fromByteOffset: offset, as: UInt64.self) }
     }
 }
 

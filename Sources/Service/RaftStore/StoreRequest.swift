@@ -60,9 +60,7 @@ package struct StoreListing: Hashable, Sendable {
     /// The revision of the store at which the listing was made.
     package let revision: LogIndex
 
-    /// The listed keys, in no particular order.
-    ///
-    /// Sorting many keys is slow, and the client has more time for that than the leader.
+    /// The listed keys, which a leader of release 0.9.5 sends in no particular order.
     package let elements: [Element]
 
     package init(revision: LogIndex, elements: [Element]) {
@@ -88,14 +86,25 @@ extension Store {
     }
 
     private func makeListing(of prefix: StoreKey.Prefix, hasValues: Bool) -> StoreListing {
-        var elements: [StoreListing.Element] = []
-        for (key, entry) in entries where key.bytes.starts(with: prefix.bytes) {
-            elements.append(
-                StoreListing.Element(
-                    key, entry.revision, bytes: entry.value.count,
-                    value: hasValues ? entry.value : nil))
+        let elements = entries.elements(withPrefix: prefix).map { key, entry in
+            StoreListing.Element(
+                key, entry.revision, bytes: entry.value.count, value: hasValues ? entry.value : nil)
         }
         return StoreListing(revision: revision, elements: elements)
+    }
+
+    /// Returns whether a listing is so short that making it costs less than passing it to another
+    /// thread.
+    ///
+    /// The limit is about 50 keys. Even a listing for each of the socket's 256 clients then adds up
+    /// to only 1 MiB, which delays no heartbeat.
+    package func isListingShort(of prefix: StoreKey.Prefix, hasValues: Bool) -> Bool {
+        var room = 4_096
+        for (key, entry) in entries.elements(withPrefix: prefix) {
+            room -= StoreLimits.storageCost(of: key, hasValues ? entry.value : [])
+            if room < 0 { return false }
+        }
+        return true
     }
 }
 

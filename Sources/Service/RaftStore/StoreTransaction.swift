@@ -115,7 +115,8 @@ package struct StoreTransaction: Hashable, Sendable {
 
     /// A key that this transaction would change more than once, or `nil` if there is none.
     package var repeatedKey: StoreKey? {
-        guard changes.count > 1 else { return nil }
+        // The batches of `delete --prefix` and of an export are sorted, and so need no set.
+        if zip(changes, changes.dropFirst()).allSatisfy({ $0.key < $1.key }) { return nil }
         var keys: Set<StoreKey> = []
         return changes.first { !keys.insert($0.key).inserted }?.key
     }

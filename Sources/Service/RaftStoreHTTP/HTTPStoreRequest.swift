@@ -47,9 +47,7 @@ enum HTTPStoreRequest: Hashable, Sendable {
         func isReady(in store: Store) -> Bool {
             guard let after else { return true }
             switch target {
-            case .value(let key):
-                let revision = store.entries[key]?.revision ?? .zero
-                return revision != after
+            case .value(let key): return store.revision(of: key) != after
             case .listing: return store.revision > after
             }
         }

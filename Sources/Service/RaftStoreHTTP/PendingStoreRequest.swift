@@ -39,8 +39,6 @@ enum PendingStoreRequest {
 
     var isLead: Bool { if case .lead = self { true } else { false } }
 
-    var isWatch: Bool { if case .watch = self { true } else { false } }
-
     var isRetry: Bool { if case .retry = self { true } else { false } }
 }
 

@@ -245,8 +245,10 @@ package struct StoreHTTPHandler: Sendable {
         }
         guard store.revision != lastCheckedRevision else { return inputs }
         lastCheckedRevision = store.revision
-        for (number, request) in requests.filter(\.value.isWatch).sortedByConnection {
-            guard case .watch(let read, _) = request, read.isReady(in: store) else { continue }
+        for number in server.waitingConnections {
+            guard case .watch(let read, _)? = requests[number], read.isReady(in: store) else {
+                continue
+            }
             if let list = serveRead(read, to: number, from: store, at: now) { inputs.append(list) }
         }
         return inputs
@@ -282,7 +284,7 @@ package struct StoreHTTPHandler: Sendable {
 
     /// Responds to a read that the leader has confirmed.
     ///
-    /// A long poll keeps waiting if its data has not changed. A key listing is slow, and is
+    /// A long poll keeps waiting if its data has not changed. A long key listing is slow, and is
     /// produced on another thread.
     ///
     /// - Returns: The input that asks `ServiceServer` for a key listing, or `nil` if none is
@@ -309,8 +311,12 @@ package struct StoreHTTPHandler: Sendable {
                 .keys(withPrefix: prefix, hasValues: withValues), in: term ?? .zero,
                 ticket: lastTicket,
                 prefixWithSpaces: read.nameWithSpaces)
-            requests[number] = .listing(listing)
-            return .list(listing)
+            guard store.isListingShort(of: prefix, hasValues: withValues) else {
+                requests[number] = .listing(listing)
+                return .list(listing)
+            }
+            queueResponse(Response(.ok, .json, listing.json(from: store)), to: number, at: now)
+            return nil
         }
     }
 
@@ -319,7 +325,7 @@ package struct StoreHTTPHandler: Sendable {
     /// A client gets "busy" instead if too many bytes are still queued for slow clients.
     package mutating func sendListings(_ listings: [FinishedKeyListing], at now: Instant) {
         for listing in listings {
-            for case (let number, .listing(listing.request)) in requests.sortedByConnection {
+            for case (let number, .listing(listing.request)) in requests {
                 let hasRoom = server.unsentBytes <= Self.maximumUnsentBytes
                 queueResponse(
                     hasRoom ? Response(.ok, .json, listing.json) : Response(.busy), to: number,

@@ -165,7 +165,20 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("a request to list the keys is answered only once the listing has been built")
+    /// Returns a store whose listing is long, and with its values larger than a socket's buffer.
+    private static func largeStore() throws -> Store {
+        var store = Store()
+        for index in UInt64(1)...100 {
+            let key = try #require(StoreKey("\(index)"))
+            let change = StoreChange.put(key, value: [UInt8](repeating: 120, count: 10_000))
+            _ = store.applyTransaction(
+                StoreTransaction(term: nil, changes: [change]),
+                at: LogPosition(term: Term(3), index: LogIndex(index)))
+        }
+        return store
+    }
+
+    @Test("a request to list many keys is answered only once the listing has been built")
     func listing() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -173,10 +186,10 @@ struct StoreSocketTests {
         guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
-        let listing = try Self.allow(ticket, on: socket, from: Store())
+        let store = try Self.largeStore()
+        let listing = try Self.allow(ticket, on: socket, from: store)
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        #expect(
-            socket.respondToClients(with: [], listings: [listing], from: Store(), at: .now) == [])
+        #expect(socket.respondToClients(with: [], listings: [listing], from: store, at: .now) == [])
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
 
@@ -189,15 +202,7 @@ struct StoreSocketTests {
         guard case .read(let ticket)? = try Self.waitForRequest(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
-        // The response is larger than the socket's buffer.
-        var store = Store()
-        for index in UInt64(1)...20 {
-            let key = try #require(StoreKey("\(index)"))
-            let change = StoreChange.put(key, value: [UInt8](repeating: 120, count: 50_000))
-            _ = store.applyTransaction(
-                StoreTransaction(term: nil, changes: [change]),
-                at: LogPosition(term: Term(3), index: LogIndex(index)))
-        }
+        let store = try Self.largeStore()
         let listing = try Self.allow(ticket, on: socket, from: store)
         _ = socket.respondToClients(with: [], listings: [listing], from: store, at: .now)
         let answer = String(decoding: try Self.readToEnd(for: client, from: socket), as: UTF8.self)

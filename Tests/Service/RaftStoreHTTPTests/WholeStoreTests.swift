@@ -1,4 +1,6 @@
 import Raft
+import RaftServer
+import RaftService
 import RaftStore
 import Testing
 
@@ -23,6 +25,21 @@ struct WholeStoreTests {
         let all = rig.ask("GET /store")?.body.split(separator: "\"key\":\"").dropFirst()
         #expect(all?.map { String($0.prefix { $0 != "\"" }) } == ["a", "b", "b/10", "b/2", "é"])
         #expect(rig.ask("GET /store?prefix=c")?.body == "{\"revision\":5,\"keys\":[]}\n")
+    }
+
+    @Test("a short listing is sent at once, and only a long one is left to another thread")
+    func shortAndLong() throws {
+        var rig = StoreHTTPRig()
+        _ = rig.ask("PUT /store/a", content: "1")
+        _ = rig.ask("PUT /store/b", content: String(repeating: "x", count: 5_000))
+        let statuses = try ["prefix=a&values=1", "prefix=b", "prefix=b&values=1"].map { query in
+            let number = rig.send("GET /store?\(query)")
+            guard case .read(let ticket) = try #require(rig.unanswered.last) else { return Int?(0) }
+            let answer = ClientResponse(ticket: ticket, outcome: .readable)
+            _ = rig.service.respondWithStoreResults([answer], from: rig.store, at: rig.now)
+            return rig.response(number)?.status
+        }
+        #expect(statuses == [200, 200, nil])
     }
 
     @Test("a listing with values returns UTF-8 values as text and other values in Base64")

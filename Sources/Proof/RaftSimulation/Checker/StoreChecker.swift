@@ -38,7 +38,7 @@ struct StoreChecker: Sendable {
     private var values: [LogIndex: String] = [:]
 
     /// The contents of the store at each log index, for comparing the peers with each other.
-    private var contents: [LogIndex: [StoreKey: Store.Entry]] = [:]
+    private var contents: [LogIndex: SortedEntries] = [:]
 
     /// Adds a finished operation to the history of its key, and checks that no revision has two
     /// different values.

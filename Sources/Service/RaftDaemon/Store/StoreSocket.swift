@@ -128,7 +128,7 @@ final class StoreSocket {
 
     /// Sends responses to the clients whose requests have finished.
     ///
-    /// A client that asked for a list of keys has to wait until that list has been built.
+    /// A client that asked for a long list of keys has to wait until that list has been built.
     ///
     /// - Returns: Inputs that ask the server to build such lists.
     func respondToClients(

@@ -47,7 +47,7 @@ package struct HTTPKeyListingRequest: Hashable, Sendable {
         var writer = JSONWriter()
         listing.write(to: &writer)
         if let prefixWithSpaces,
-            store.entries.keys.contains(where: { $0.bytes.starts(with: prefixWithSpaces) })
+            !Array(store.entries.elements(withPrefix: .init(prefixWithSpaces)).prefix(1)).isEmpty
         {
             let other = String(decoding: prefixWithSpaces, as: UTF8.self).quoted
             writer.write("other keys begin with \(other): \(Self.plusSignHint)", "hint")
@@ -56,8 +56,8 @@ package struct HTTPKeyListingRequest: Hashable, Sendable {
     }
 }
 
-/// The work of listing a store's keys, which runs on another thread because it is slow for a large
-/// store.
+/// The work of listing a store's keys, which runs on another thread because a long listing is
+/// slow.
 package struct KeyListingJob: Hashable, Sendable {
     let listing: KeyListingRequest
     let store: Store

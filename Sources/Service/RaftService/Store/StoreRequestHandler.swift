@@ -33,8 +33,8 @@ extension Store: StoreProvider {
 /// arrive as `ServiceInput` values. `raftctl` sends datagrams, which `StoreDatagramHandler`
 /// reassembles. Both kinds of client wait in `WaitingClients` until the peer has a result for them.
 ///
-/// `ServiceServer` calls `deliverResults` at the end of every step. Listing the keys of a large
-/// store is slow, so that work goes to another thread as a `KeyListingJob`.
+/// `ServiceServer` calls `deliverResults` at the end of every step. Listing many keys is slow, so
+/// that work goes to another thread as a `KeyListingJob`.
 struct StoreRequestHandler: Hashable, Sendable {
     var waitingClients = WaitingClients()
     var datagramHandler = StoreDatagramHandler()
@@ -105,7 +105,9 @@ struct StoreRequestHandler: Hashable, Sendable {
             case .datagram(let ticket, _): datagramHandler.request(withTicket: ticket) != nil
             }
         }
-        step.actions.listingJob = listing.map { KeyListingJob(listing: $0, store: store) }
+        step.actions.listingJob = listing.map {
+            KeyListingJob(listing: $0, store: store.copyForReading)
+        }
     }
 
     /// Delivers a finished key listing to the client that requested it.

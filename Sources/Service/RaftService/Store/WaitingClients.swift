@@ -32,7 +32,7 @@ struct WaitingClients: Hashable, Sendable {
 
     /// The key listing that is being produced, or `nil` if there is none.
     ///
-    /// Only one is produced at a time, because each holds a copy of the store.
+    /// Only one is produced at a time, because each may be as large as the store.
     private var activeListing: KeyListingRequest?
 
     /// The number of changes to the store with each outcome, for the metrics.
