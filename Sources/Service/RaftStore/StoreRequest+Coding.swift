@@ -15,6 +15,12 @@ extension StoreRequest {
             writer.add(2)
             writer.add(byteString: key.bytes)
             writer.add(revision?.number ?? .max)
+        case .nextValue(let key, let revision):
+            // A leader of release 0.9.5 ignores the last number, and so answers at once.
+            writer.add(2)
+            writer.add(byteString: key.bytes)
+            writer.add(revision.number)
+            writer.add(1)
         case .keys(let prefix, let hasValues):
             writer.add(3)
             writer.add(byteString: prefix.bytes)
@@ -36,6 +42,7 @@ extension StoreRequest {
         case 2:
             let key = try reader.readKey()
             let revision = try reader.readIndex()
+            if (try? reader.readNumber()) == 1 { return .nextValue(key, after: revision) }
             return .value(key, unless: revision.number == .max ? nil : revision)
         case 3:
             return try .keys(

@@ -16,9 +16,19 @@ package enum StoreRequest: Hashable, Sendable {
     /// the response is `unchanged` instead of the value.
     case value(StoreKey, unless: LogIndex?)
 
+    /// Asks for the value of a key as soon as its revision differs from `after`.
+    ///
+    /// The response is `unchanged` after ``waitForChange``, or earlier if the leader does not wait.
+    case nextValue(StoreKey, after: LogIndex)
+
     /// Asks for the keys that begin with a prefix, and also for their values if `hasValues` is
     /// true.
     case keys(withPrefix: StoreKey.Prefix, hasValues: Bool)
+
+    /// How long the leader waits for a change before it answers `nextValue` with `unchanged`.
+    ///
+    /// That answer tells the client that the leader still works, so the time has to be short.
+    package static let waitForChange = Duration.milliseconds(500)
 }
 
 /// The leader's response to a ``StoreRequest``.
@@ -77,8 +87,8 @@ extension Store {
         switch request {
         case .position: return .position(position)
         case .value(let key, let knownRevision):
-            let currentRevision = entries[key]?.revision ?? .zero
-            return knownRevision == currentRevision ? .unchanged : .value(entries[key])
+            return knownRevision == revision(of: key) ? .unchanged : .value(entries[key])
+        case .nextValue(let key, let after): return response(to: .value(key, unless: after))
         case .keys(let prefix, let hasValues):
             return .keys(makeListing(of: prefix, hasValues: hasValues))
         case .change: return .notUnderstood

@@ -1,4 +1,4 @@
-internal import RaftPOSIX
+package import RaftPOSIX
 package import Raft
 package import RaftClient
 internal import RaftConfiguration
@@ -19,6 +19,9 @@ package struct StoreClient {
 
     /// How long to wait for a response, or for the next piece of a long response.
     package let timeout: Duration
+
+    /// The events that end a request early, or `nil` if none do.
+    package var interruption: Interruption?
 
     /// The index, in the list of peers, of the peer that responded last.
     ///
@@ -68,7 +71,10 @@ package struct StoreClient {
                 try client.transport.send(request)
             }
             if let result = exchange.result { return try result.get() }
-            let events = try client.transport.receiveEvents(until: exchange.deadline)
+            let events = try client.transport.receiveEvents(
+                until: exchange.deadline, or: interruption.map { [$0.signals] } ?? [],
+                hangUpOf: interruption?.output)
+            try interruption?.check()
             for event in events { exchange.handle(event, at: .now) }
             guard exchange.hasChangedNothing else { continue }
             if events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) }) {

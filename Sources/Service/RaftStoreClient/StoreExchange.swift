@@ -150,6 +150,10 @@ package struct StoreExchange: Sendable {
             case .read(let readRequest): readRequest
             case .change: transaction.map { StoreRequest.change($0) } ?? .position
             }
+        // A search ends only with the leader's response, so the leader must not hold it back.
+        if leader == nil, case .nextValue(let key, let revision) = nextRequest {
+            nextRequest = .value(key, unless: revision)
+        }
         var bytes = nextRequest.encoded
         let needsSinglePeer = nextRequest.isChange || bytes.count > Limits.pieceBytes
         if leader == nil, needsSinglePeer {
@@ -191,7 +195,7 @@ package struct StoreExchange: Sendable {
     /// position arrives, this method builds the transaction for the second request.
     private mutating func handleResponse(_ response: StoreResponse) {
         switch operation {
-        case .read(currentRequest): result = .success(response)
+        case .read(currentRequest), .read(.nextValue): result = .success(response)
         case .read: break
         case .change where currentRequest.isChange: result = .success(response)
         case .change(let term, let conditions, let changes):

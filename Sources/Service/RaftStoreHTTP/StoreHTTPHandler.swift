@@ -79,6 +79,12 @@ package struct StoreHTTPHandler: Sendable {
     /// The number of unsent response bytes above which further key listings are rejected as busy.
     private static let maximumUnsentBytes = 1 << 24
 
+    /// The number of waiting connections above which a short wait for a change ends at once.
+    ///
+    /// Any further `raftctl get --watch` then polls. If these commands kept all 256 connections,
+    /// they would evict those of the writers.
+    private static let crowdedConnections = 224
+
     /// Creates the handler for a service that runs under the lease of this term.
     package init(in term: Term) {
         self.term = term
@@ -294,7 +300,10 @@ package struct StoreHTTPHandler: Sendable {
     ) -> ServiceInput? {
         guard read.isReady(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
-            if read.wait == .zero { queueResponse(Response(unchanged: read), to: number, at: now) }
+            let isCrowded = server.waitingConnections.count > Self.crowdedConnections
+            if read.wait == .zero || isCrowded && read.wait <= StoreRequest.waitForChange {
+                queueResponse(Response(unchanged: read), to: number, at: now)
+            }
             return nil
         }
         switch read.target {

@@ -100,6 +100,29 @@ struct SocketStoreTests {
         #expect(requests[1].hasPrefix("\(target)?after=7&wait=0 HTTP/1.1\r\n"))
     }
 
+    @Test("a read of a key's next value asks raftd to wait for the change")
+    func nextValue() throws {
+        let (answer, requests) = try withStore(FakeSocket.answer(304)) {
+            try $0.read(.nextValue(key, after: LogIndex(7)))
+        }
+        #expect(answer == .unchanged)
+        #expect(requests[0].hasPrefix("GET /store/a%2F%C3%BC%201?after=7&wait=0.5 HTTP/1.1\r\n"))
+    }
+
+    @Test("a signal ends the wait for raftd's answer")
+    func interrupted() throws {
+        let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
+        let listener = try UnixSocketListener(at: path)
+        let signals = try WakeupPipe()
+        signals.wake()
+        // A listening socket never hangs up, and so it can stand for the output.
+        let interruption = Interruption(signals: signals.descriptor, output: listener.descriptor)
+        let store = SocketStore(path: path, timeout: .seconds(3_600), interruption: interruption)
+        #expect(throws: Interruption.self) { try store.read(.nextValue(key, after: .zero)) }
+        _ = consume listener
+        _ = consume signals
+    }
+
     @Test("a read is retried while the leader replies that it is busy")
     func busy() throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)

@@ -96,6 +96,20 @@ struct StoreDiagnosticsTests {
             ])
     }
 
+    @Test("get --watch asks again soon after a change, and otherwise at most ten times a second")
+    func watchIntervals() throws {
+        var watch = KeyWatch(
+            try #require(StoreKey("a")), silenceTimeout: .seconds(5), checkCommand: "raftctl check")
+        let responses = Array(repeating: StoreResponse.unchanged, count: 6) + [.value(nil)]
+        let intervals = responses.map { response in
+            _ = watch.handleResponse(response, at: instant(0))
+            return watch.interval
+        }
+        #expect(intervals == [10, 20, 40, 80, 100, 100, 5].map { .milliseconds($0) })
+        _ = watch.handleTimeout(at: instant(0))
+        #expect(watch.interval == .milliseconds(100))
+    }
+
     @Test(
         "special characters in keys and values are escaped on a terminal, but written unchanged to a pipe"
     )

@@ -95,6 +95,40 @@ struct StoreRequestTests {
         #expect(ask(.position, &leader, 5) == reply(.position(LogIndex(1))))
     }
 
+    @Test("a request for a key's next value is answered when the change is committed")
+    func nextValue() {
+        var leader = peer()
+        #expect(ask(.nextValue(Self.key, after: .zero), &leader, 1) == nil)
+        #expect(ask(.nextValue(Self.key, after: .zero), &leader, 1) == .pending)
+        _ = ask(put(), &leader, 2)
+        leader.replyAsPeers([2])
+        let value = reply(.value(Store.Entry(value: [7], revision: LogIndex(1))))
+        #expect(replies(leader) == [done(1), value])
+        #expect(ask(.nextValue(Self.key, after: .zero), &leader, 3) == value)
+    }
+
+    @Test("a wait for a key's next value ends after 500 ms, or with the leadership")
+    func endOfWait() {
+        var leader = peer()
+        let request = StoreRequest.nextValue(Self.key, after: .zero)
+        #expect(ask(request, &leader, 1) == nil)
+        #expect(leader.server.storeHandler.deadline == leader.now + .milliseconds(500))
+        leader.leadOn(for: .milliseconds(600))
+        #expect(ask(request, &leader, 1) == reply(.unchanged))
+        #expect(ask(request, &leader, 2) == nil)
+        leader.heartbeat(from: 2, term: 9)
+        #expect(replies(leader) == [.notLeader(NodeID(2))])
+    }
+
+    @Test("only 128 requests wait for a key, so that watchers leave room for a writer")
+    func manyWatchers() {
+        var leader = peer()
+        let answers = (1...300).map { ask(.nextValue(Self.key, after: .zero), &leader, $0) }
+        #expect(answers.count { $0 == nil } == 128)
+        #expect(answers.last == reply(.unchanged))
+        #expect(ask(put(), &leader, 301) == nil)
+    }
+
     @Test(
         "a new leader answers a query for the store's log position only after applying earlier terms' entries"
     )

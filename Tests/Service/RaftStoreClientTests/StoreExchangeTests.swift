@@ -51,6 +51,23 @@ struct StoreExchangeTests {
         #expect(exchange.leader == 1)
     }
 
+    @Test("only a known leader is asked to wait for a key's next value", arguments: [nil, 1])
+    mutating func nextValue(leader: Int?) throws {
+        let key = try #require(StoreKey("a"))
+        let waiting = StoreRequest.nextValue(key, after: .zero)
+        var exchange = StoreExchange(
+            .read(waiting), of: 3, leader: leader, timeout: .seconds(2), at: instant(0),
+            using: &generator)
+        let request = try #require(exchange.takeDueDatagrams(at: instant(0)).last)
+        guard case .store(let datagram) = request.query,
+            case .request(let piece) = datagram.operation
+        else { return #expect(Bool(false), "a request is sent") }
+        #expect(StoreRequest(piece.data) == (leader == nil ? .value(key, unless: .zero) : waiting))
+        exchange.handle(reply(.unchanged, to: request), at: instant(1))
+        #expect(exchange.takeDueDatagrams(at: instant(1)).isEmpty)
+        #expect(exchange.result == .success(.unchanged))
+    }
+
     @Test(
         "a declined change is reported as undecided, because a duplicate datagram may still apply it",
         arguments: [StoreReply.busy, .notLeader(nil)])

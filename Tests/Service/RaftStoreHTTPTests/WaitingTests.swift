@@ -41,6 +41,17 @@ struct WaitingTests {
                 == Array(repeating: "{\"revision\":2,\"keys\":[]}\n", count: 3))
     }
 
+    @Test("on a socket that is nearly full, a short wait ends at once and a long one does not")
+    func crowded() {
+        var rig = StoreHTTPRig()
+        let statuses = (Array(repeating: "0.5", count: 225) + ["1"]).map { seconds in
+            let number = rig.send("GET /store/a?after=0&wait=\(seconds)")
+            rig.answer()
+            return rig.response(number)?.status
+        }
+        #expect(statuses.suffix(3) == [nil, 304, nil])
+    }
+
     @Test("a GET that waits for a change times out with 304, by default after 30 seconds")
     func time() {
         var rig = StoreHTTPRig()

@@ -57,6 +57,7 @@ struct FormatTests {
             (.position, numbers(0)), (.change(request), numbers(1) + text(command)),
             (.value("a", unless: nil), numbers(2) + text("a") + numbers(.max)),
             (.value("a", unless: LogIndex(9)), numbers(2) + text("a") + numbers(9)),
+            (.nextValue("a", after: LogIndex(9)), numbers(2) + text("a") + numbers(9, 1)),
             (.keys(withPrefix: "a", hasValues: true), numbers(3) + text("a") + numbers(1)),
         ]
         for (storeRequest, bytes) in cases {

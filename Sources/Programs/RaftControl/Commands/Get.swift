@@ -55,39 +55,32 @@ extension Command {
 }
 
 extension CommandContext {
-    /// How often `get --watch` reads the key.
-    private static let watchInterval = Duration.milliseconds(100)
-
     /// The value of `--default`, or `nil` if the flag is absent.
     fileprivate var defaultValue: [UInt8]? { arguments.value(.defaultValue)?.systemBytes }
 
-    /// Runs `get --watch`, which polls a key and prints each new value.
+    /// Runs `get --watch`, which waits for a key to change and prints each new value.
     ///
     /// It stops when a signal arrives or the output pipe is closed.
     fileprivate func watchKey(_ key: StoreKey, in initialStore: any StoreAccess) throws
         -> ExitStatus
     {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp], untilExit: true)
-        // Signals are noticed only between requests, so every request after the first has a short
-        // timeout.
-        let pollingStore = try openStore(waitingAtMost: .seconds(1))
+        let interruption = Interruption(
+            signals: signals.descriptor, output: StandardStream.output.descriptor)
+        let watchingStore = try openStore(watchingUntil: interruption)
         // A service may reach the store through its socket, without a cluster file.
         let check = (try? loadConfiguration())?.raftctl("check") ?? "raftctl check"
         var watch = KeyWatch(key, silenceTimeout: storeTimeout, checkCommand: check)
         while signals.next() == nil, StandardStream.output.hasReader {
+            let start = Instant.now
             let isFirst = watch.knownRevision == nil
-            let events: [KeyWatch.Event]
             do {
-                let response = try (isFirst ? initialStore : pollingStore).read(
-                    .value(key, unless: watch.knownRevision))
-                events = watch.handleResponse(response, at: .now)
-            } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
-                events = watch.handleTimeout(at: .now)
+                let events = try watch.read(from: isFirst ? initialStore : watchingStore)
+                for event in events { try printEvent(event, about: key, isFirst: isFirst) }
+                try interruption.check(until: start + watch.interval)
+            } catch is Interruption {
+                continue
             }
-            for event in events { try printEvent(event, about: key, isFirst: isFirst) }
-            _ = try Poll.wait(
-                for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
-                until: .now + Self.watchInterval)
         }
         return .done
     }
@@ -115,6 +108,20 @@ extension CommandContext {
         guard !isJSON else { return try console.write(key.jsonLine(value: value, revision)) }
         try console.write(
             console.displayBytes(for: value ?? [], keeping: "\t") + [UInt8(ascii: "\n")])
+    }
+}
+
+extension KeyWatch {
+    /// Reads the key's first value or waits for its next one, and returns the events to print.
+    fileprivate mutating func read(from store: any StoreAccess) throws -> [Event] {
+        guard let knownRevision else {
+            return handleResponse(try store.read(.value(key, unless: nil)), at: .now)
+        }
+        do {
+            return handleResponse(try store.read(.nextValue(key, after: knownRevision)), at: .now)
+        } catch let problem as StoreProblem where problem.kind == .busy {
+            return handleTimeout(at: .now)
+        }
     }
 }
 

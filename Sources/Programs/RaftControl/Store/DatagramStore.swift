@@ -23,8 +23,12 @@ final class DatagramStore: StoreAccess {
     var isReadOnly = false
 
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
-    init(_ client: ClusterClient, in term: Term?, timeout: Duration) {
+    init(
+        _ client: ClusterClient, in term: Term?, timeout: Duration,
+        interruption: Interruption? = nil
+    ) {
         store = StoreClient(client, timeout: timeout)
+        store.interruption = interruption
         self.term = term
     }
 

@@ -3,7 +3,8 @@ internal import Raft
 internal import RaftJSON
 internal import RaftStore
 
-/// Decides what `raftctl get --watch` prints after each attempt to read the watched key.
+/// Decides what `raftctl get --watch` prints after each attempt to read the watched key, and when it
+/// tries again.
 ///
 /// It reports new values and the deletion of the key. It also reports when the store stops
 /// responding and when it recovers. It does no I/O itself.
@@ -32,6 +33,16 @@ struct KeyWatch {
     /// It is `nil` until the first response arrives.
     private(set) var knownRevision: LogIndex?
 
+    /// The least time from the start of the last request to the start of the next.
+    ///
+    /// A leader normally holds a request until the key changes, so this time has long passed. The
+    /// shortest interval keeps a key that changes all the time from loading the cluster. Without
+    /// a change, the interval doubles up to the longest, at which a leader that does not wait is
+    /// polled.
+    private(set) var interval = intervals.lowerBound
+
+    private static let intervals = Duration.milliseconds(5)...Duration.milliseconds(100)
+
     private var lastResponseTime = Instant.zero
     /// Whether the user has been warned that the store is not responding.
     private var hasReportedSilence = false
@@ -47,7 +58,11 @@ struct KeyWatch {
         var events: [Event] = hasReportedSilence ? [.notice("the store answers again")] : []
         lastResponseTime = now
         hasReportedSilence = false
-        guard case .value(let entry) = response else { return events }
+        guard case .value(let entry) = response else {
+            interval = min(interval * 2, Self.intervals.upperBound)
+            return events
+        }
+        interval = Self.intervals.lowerBound
         if entry == nil, knownRevision != nil {
             events.append(.notice("the key \("\(key)".quoted) was deleted"))
         }
@@ -58,6 +73,7 @@ struct KeyWatch {
     /// Records that a read got no response, and returns a single warning once the silence has
     /// lasted for `silenceTimeout`.
     mutating func handleTimeout(at now: Instant) -> [Event] {
+        interval = Self.intervals.upperBound
         guard !hasReportedSilence, now - lastResponseTime >= silenceTimeout else { return [] }
         hasReportedSilence = true
         let message =

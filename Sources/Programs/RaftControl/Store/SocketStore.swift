@@ -19,6 +19,9 @@ struct SocketStore: StoreAccess {
     /// How long to wait before retrying a request when the leader is busy.
     var retryDelay = Duration.milliseconds(50)
 
+    /// The events that end a request early, or `nil` if none do.
+    var interruption: Interruption?
+
     /// A closure that finds out why `raftd` is not responding, for the error message.
     ///
     /// It returns `nil` if the cause is not known.
@@ -27,15 +30,10 @@ struct SocketStore: StoreAccess {
     func read(_ request: StoreRequest) throws -> StoreResponse {
         switch request {
         case .value(let key, let revision):
-            let known = revision.map { "?after=\($0)&wait=0" } ?? ""
-            let response = try sendRequestWithRetries(
-                .get, "/store/\(key.bytes.percentEncoded)\(known)")
-            switch response.status {
-            case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
-            case 304: return .unchanged
-            case 404: return .value(nil)
-            case _: throw response.problem
-            }
+            return try readValue(of: key, query: revision.map { "?after=\($0)&wait=0" } ?? "")
+        case .nextValue(let key, let revision):
+            let seconds = StoreRequest.waitForChange / .seconds(1)
+            return try readValue(of: key, query: "?after=\(revision)&wait=\(seconds)")
         case .keys(let prefix, let hasValues):
             let values = hasValues ? "&values=1" : ""
             let target = "/store?prefix=\(prefix.bytes.percentEncoded)\(values)"
@@ -45,6 +43,17 @@ struct SocketStore: StoreAccess {
             }
             return .keys(listing)
         case .position, .change: return .notUnderstood
+        }
+    }
+
+    private func readValue(of key: StoreKey, query: String) throws -> StoreResponse {
+        let response = try sendRequestWithRetries(
+            .get, "/store/\(key.bytes.percentEncoded)\(query)")
+        switch response.status {
+        case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
+        case 304: return .unchanged
+        case 404: return .value(nil)
+        case _: throw response.problem
         }
     }
 
@@ -103,7 +112,10 @@ struct SocketStore: StoreAccess {
         }
         while true {
             if let response = ReceivedResponse(received) { return response }
-            let readiness = try Poll.wait(for: [connection.rawValue], until: deadline)[0]
+            let readiness = try Poll.wait(
+                for: [connection.rawValue] + (interruption.map { [$0.signals] } ?? []),
+                hangUpOf: interruption?.output, until: deadline)[0]
+            try interruption?.check()
             let isBeforeDeadline = deadline.map { .now < $0 } ?? true
             guard !readiness.isEmpty, isBeforeDeadline,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)

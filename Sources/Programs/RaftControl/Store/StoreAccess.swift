@@ -9,7 +9,7 @@ internal import RaftStore
 /// A way for `raftctl` to read and change the cluster's key-value store.
 ///
 /// `SocketStore` is used inside the service, which has a Unix socket to its `raftd`.
-/// `DatagramStore` is used everywhere else. `CommandContext.openStore(in:waitingAtMost:)` chooses
+/// `DatagramStore` is used everywhere else. `CommandContext.openStore(in:watchingUntil:)` chooses
 /// between them.
 protocol StoreAccess {
     /// Sends a read-only request to the store, and returns the response.
@@ -41,11 +41,13 @@ extension CommandContext {
     /// The socket is used inside the service, where `RAFT_SOCKET` is set. Even there, datagrams are
     /// used if the user names a cluster, or passes `--term` or `--unfenced`.
     ///
-    /// `longest` caps the timeout of each request.
+    /// With an `interruption`, the store is for requests that wait for a change. They get that
+    /// wait and at most another second, so that the caller soon notices a silent store.
     func openStore(
-        in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
+        in environment: Environment = .inherited, watchingUntil interruption: Interruption? = nil
     ) throws -> any StoreAccess {
-        let requestTimeout = min(storeTimeout, longest ?? storeTimeout)
+        let watchTimeout = StoreRequest.waitForChange + min(storeTimeout, .seconds(1))
+        let requestTimeout = interruption == nil ? storeTimeout : watchTimeout
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw arguments.usageError("--term and --unfenced exclude each other")
         }
@@ -53,7 +55,7 @@ extension CommandContext {
             [Flag.configuration, .cluster, .term, .unfenced].contains { arguments.has($0) }
             || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !bypassesSocket {
-            var store = SocketStore(path: path, timeout: requestTimeout)
+            var store = SocketStore(path: path, timeout: requestTimeout, interruption: interruption)
             store.diagnoseSilence = { (try? makeClient())?.diagnoseStalledStore() }
             return store
         }
@@ -61,7 +63,7 @@ extension CommandContext {
         try checkKeyFile(of: configuration)
         let store = DatagramStore(
             try makeClient(), in: try fencingTerm(for: configuration, environment),
-            timeout: requestTimeout)
+            timeout: requestTimeout, interruption: interruption)
         store.isReadOnly =
             environment["RAFT_STANDBY"]?.isEmpty == false
             && environment["RAFT_CLUSTER"] == configuration.cluster

@@ -38,9 +38,12 @@ extension Store: StoreProvider {
 struct StoreRequestHandler: Hashable, Sendable {
     var waitingClients = WaitingClients()
     var datagramHandler = StoreDatagramHandler()
+    private var keyWatches = KeyWatches()
     private var healthMonitor = StoreHealthMonitor()
 
-    var deadline: Instant? { datagramHandler.deadline }
+    var deadline: Instant? {
+        keyWatches.deadline?.orEarlier(datagramHandler.deadline) ?? datagramHandler.deadline
+    }
 
     /// Handles a datagram from a client of the store, and either replies at once or passes the
     /// completed request to the Raft peer.
@@ -91,12 +94,17 @@ struct StoreRequestHandler: Hashable, Sendable {
                 step.actions.responses.append(
                     ClientResponse(ticket: ticket, outcome: response.outcome))
             case .datagram(let ticket):
-                let reply = makeReply(
-                    to: ticket, response.outcome, peer.stateMachine?.store, at: step.now)
-                if let reply { peer.sendStoreReply(reply.report, to: reply.client, &step.peer) }
+                if response.outcome == .readable, let store = peer.stateMachine?.store,
+                    let request = datagramHandler.request(withTicket: ticket),
+                    keyWatches.hold(request, ticket: ticket, in: store, at: step.now)
+                {
+                    continue
+                }
+                sendReply(to: ticket, response.outcome, from: &peer, &step)
             case nil: break
             }
         }
+        answerKeyWatches(from: &peer, &step)
         guard waitingClients.canBeginListing, let store = peer.stateMachine?.store else { return }
         let listing = waitingClients.beginListing { listing in
             switch listing {
@@ -108,6 +116,31 @@ struct StoreRequestHandler: Hashable, Sendable {
         step.actions.listingJob = listing.map {
             KeyListingJob(listing: $0, store: store.copyForReading)
         }
+    }
+
+    /// Answers the requests that have waited for a key, once the key has changed, their time is up
+    /// or this peer no longer leads.
+    private mutating func answerKeyWatches<Machine: StoreProvider>(
+        from peer: inout RaftServer<Machine>, _ step: inout ServiceStep
+    ) {
+        guard keyWatches.deadline != nil else { return }
+        guard peer.node.isLeader, let store = peer.stateMachine?.store else {
+            for ticket in keyWatches.removeAll() {
+                sendReply(to: ticket, .refused(.notLeader(peer.node.leader)), from: &peer, &step)
+            }
+            return
+        }
+        for ticket in keyWatches.removeFinished(in: store, at: step.now) {
+            sendReply(to: ticket, .readable, from: &peer, &step)
+        }
+    }
+
+    private mutating func sendReply<Machine: StoreProvider>(
+        to ticket: UInt64, _ outcome: ClientResponse.Outcome, from peer: inout RaftServer<Machine>,
+        _ step: inout ServiceStep
+    ) {
+        let reply = makeReply(to: ticket, outcome, peer.stateMachine?.store, at: step.now)
+        if let reply { peer.sendStoreReply(reply.report, to: reply.client, &step.peer) }
     }
 
     /// Delivers a finished key listing to the client that requested it.
