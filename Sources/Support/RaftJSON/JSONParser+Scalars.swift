@@ -35,17 +35,18 @@ extension JSONParser {
 
     mutating func parseString() throws(JSONSyntaxError) -> String {
         let start = position
-        position = bytes.span.endOfPlainText(from: start + 1)
-        var content = Array(bytes[(start + 1)..<position])
+        position += 1
+        var content: [UInt8] = []
         while !advance(over: "\"") {
             guard currentByte >= UInt8(ascii: " ") else {
                 throw syntaxError(expected: "a quotation mark at the end of the text")
             }
             if advance(over: "\\") {
-                content += try parseEscape().utf8
+                UTF8.encode(try parseEscape()) { content.append($0) }
             } else {
-                content.append(bytes[position])
-                position += 1
+                let end = bytes.span.endOfLiteralText(from: position)
+                content += bytes[position..<end]
+                position = end
             }
         }
         if let text = String(validating: content, as: UTF8.self) { return text }

@@ -34,9 +34,8 @@ package struct JSONWriter: Sendable {
     /// Writes a field with a string, or with `null` if the string is `nil`.
     package mutating func write(_ value: String?, _ key: String) {
         guard let value else { return writeNull(key) }
-        guard value.isPlainJSONText else { return write(json: value.quoted, key) }
         beginValue(key: key)
-        writeInQuotes { $0.add(text: value) }
+        text.add(quoted: value)
     }
 
     /// Writes a field with a Base64 string that encodes the given bytes.

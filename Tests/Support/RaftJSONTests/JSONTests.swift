@@ -1,5 +1,6 @@
-import RaftJSON
 import Testing
+
+@testable import RaftJSON
 
 @Suite("Writing JSON")
 struct JSONTests {
@@ -15,6 +16,28 @@ struct JSONTests {
     func invisible() {
         #expect("a\u{A0}\u{200B}\u{FEFF}\u{AD}".quoted == #""a\u00a0\u200b\ufeff\u00ad""#)
         #expect("\u{E0001}😀\u{3000}\u{2800}".quoted == #""\udb40\udc01😀\u3000\u2800""#)
+    }
+
+    @Test("the quick test for common scripts escapes the same characters as Unicode's tables")
+    func commonScripts() {
+        let wrong = (0x80...0x1_0100 as ClosedRange<UInt32>).compactMap(Unicode.Scalar.init).filter
+        {
+            String($0).withInvisibleCharactersEscaped.unicodeScalars.elementsEqual([$0])
+                != $0.isVisible
+        }
+        #expect(wrong == [])
+    }
+
+    @Test("an escape is written and parsed at every position among letters of other scripts")
+    func escapesAmongLetters() throws {
+        let letters = "Съешь 今日は good morning 😀 ещё"
+        for count in 0...letters.count {
+            let (head, tail) = (letters.prefix(count), letters.dropFirst(count))
+            let text = "\(head)\"\n\u{200B}\(tail)"
+            #expect(text.quoted == #""\#(head)\"\n\u200b\#(tail)""#)
+            #expect(try JSONParser.parseValue(Array(text.quoted.utf8)) == .string(text))
+            #expect((try? JSONParser.parseValue(Array("\"\(head)\t\(tail)\"".utf8))) == nil)
+        }
     }
 
     @Test(
