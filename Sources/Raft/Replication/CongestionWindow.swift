@@ -21,6 +21,9 @@ package struct CongestionWindow: Hashable, Sendable {
     private let initialSize: Double
     private var size: Double
 
+    /// The number of datagrams that may be in flight.
+    package var wholeSize: Int { Int(size) }
+
     /// The round-trip time when nothing is queued, in microseconds, or `nil` before the first
     /// measurement.
     private var baseRoundTrip: Int64?
@@ -53,9 +56,12 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Creates the window for one of several streams that share an outgoing link.
     ///
     /// Together the streams start with 16 datagrams, which take 60 ms to send at 2 Mbit/s.
-    package init(oneOf streams: Int) {
-        initialSize = Double(max(2, 16 / max(1, streams)))
-        size = initialSize
+    package init(oneOf streams: Int) { self.init(initialSize: max(2, 16 / max(1, streams))) }
+
+    /// Creates a window that starts with this many datagrams.
+    package init(initialSize: Int) {
+        self.initialSize = Double(initialSize)
+        size = self.initialSize
     }
 
     /// Returns whether another datagram may be sent, after shrinking the window if it has been
@@ -65,7 +71,7 @@ package struct CongestionWindow: Hashable, Sendable {
             size = max(initialSize, size / 2)
             lastUseTime = lastUseTime + Self.halfLife
         }
-        return inFlight < Int(size)
+        return inFlight < wholeSize
     }
 
     /// Records that a datagram was sent.
@@ -122,8 +128,10 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// Call `recordRoundTrip` for the acknowledgement first. While nothing is queued, a full window
     /// doubles with every round trip. While the queueing delay is too long, the window halves with
-    /// every round trip.
-    package mutating func recordDelivery(_ count: Int, of inFlight: Int, _ timing: Timing) {
+    /// every round trip. Without `mayDouble`, a full window grows only by an eighth.
+    package mutating func recordDelivery(
+        _ count: Int, of inFlight: Int, mayDouble: Bool = true, _ timing: Timing
+    ) {
         guard count > 0, let base = baseRoundTrip else { return }
         deliveredSinceLoss = min(deliveredSinceLoss + count, Self.maximumSize)
         let tolerated = Self.toleratedQueueDelay(beyond: base, timing)
@@ -131,10 +139,10 @@ package struct CongestionWindow: Hashable, Sendable {
             // A stream that hardly uses its window has not caused the delay.
             let smallestSize = isHalfFull(with: inFlight) ? 1 : min(size, initialSize)
             size = max(size - Double(count) / 2, smallestSize)
-        } else if inFlight >= Int(size) {
+        } else if inFlight >= wholeSize {
             // A short delay may be just the time that the sender and the receiver need to process a
             // burst.
-            let growth = queueDelay * 2 < tolerated ? Double(count) : Double(count) / 8
+            let growth = mayDouble && queueDelay * 2 < tolerated ? Double(count) : Double(count) / 8
             size = min(size + growth, Double(Self.maximumSize))
         }
     }
@@ -145,7 +153,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// third of that slack, but at least 4 ms and normally at most 30 ms. On a long route, the
     /// upper bound is the `base` round trip instead. Jitter grows with distance, and must not be
     /// mistaken for a queue.
-    private static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
+    package static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.renewalWindow - timing.heartbeatPeriod
         return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
     }

@@ -139,7 +139,7 @@ package struct Store: Hashable, Sendable {
 /// The outcomes of the most recent transactions, which let the store apply a retried transaction
 /// only once.
 ///
-/// This needs neither sessions nor a clock. The client first reads the store's log position, and
+/// This needs neither sessions nor a clock. The client first learns the store's log position, and
 /// puts it into the transaction together with a random number. Every copy of the transaction lands
 /// in the log after that position.
 ///

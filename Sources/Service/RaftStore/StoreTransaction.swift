@@ -52,8 +52,8 @@ package struct StoreTransaction: Hashable, Sendable {
         /// A random number that is the same in every copy of the transaction.
         package let number: UInt64
 
-        /// The store's log position (``Store/position``), which the client read before it created
-        /// the transaction.
+        /// The store's log position (``Store/position``), which the client learned before it
+        /// created the transaction.
         ///
         /// The store remembers only recent transactions. Every copy of this transaction lands in
         /// the log after this position. So if the store has forgotten nothing since then, it is

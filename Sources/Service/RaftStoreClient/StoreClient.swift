@@ -10,7 +10,8 @@ internal import RaftWire
 ///
 /// `raftctl` uses this client to reach the store by datagram. Each call runs one ``StoreExchange``,
 /// which decides what to send and when to retry, while this type sends and receives the datagrams.
-/// The client remembers the leader and the congestion window from one call to the next.
+/// The client remembers the leader, the link and the log position from one call to the next. A
+/// call succeeds only when it has its outcome, so the batches of an import take effect in order.
 ///
 /// If the cluster file is out of date, the client also looks for members that the file omits or
 /// that have moved to another address.
@@ -28,15 +29,19 @@ package struct StoreClient {
     /// It is `nil` if the leader is not known.
     private var leader: Int?
 
-    /// The congestion window, which is carried over from one request to the next because an export
+    /// The link to the leader, which is carried over from one request to the next because an import
     /// makes many requests.
-    private var window = CongestionWindow.initialForClient
+    private var link: ClientLink
+
+    /// The log position that the last change has revealed, which saves the next one a round trip.
+    private var position: LogIndex?
 
     private var generator = SystemGenerator()
 
     package init(_ client: ClusterClient, timeout: Duration) {
         self.client = client
         self.timeout = timeout
+        link = ClientLink(client.configuration.timing)
     }
 
     /// Sends a read-only request to the leader, and returns its response.
@@ -61,10 +66,10 @@ package struct StoreClient {
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.
         var searchTime = Instant.now + .milliseconds(400)
-        if !window.hasStaleMeasurements(at: .now) { exchange.window = window }
         defer {
             leader = exchange.leader
-            window = exchange.window
+            link = exchange.link
+            position = exchange.nextPosition
         }
         while true {
             for request in exchange.takeDueDatagrams(at: .now) {
@@ -76,17 +81,21 @@ package struct StoreClient {
                 hangUpOf: interruption?.output)
             try interruption?.check()
             for event in events { exchange.handle(event, at: .now) }
-            guard exchange.hasChangedNothing else { continue }
+            guard exchange.maySearchAgain else { continue }
             if events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) }) {
-                exchange = makeExchange(for: operation)
+                exchange.searchAgain(among: client.configuration.peers.count, at: .now)
             }
         }
     }
 
     private mutating func makeExchange(for operation: StoreExchange.Operation) -> StoreExchange {
-        StoreExchange(
-            operation, of: client.configuration.peers.count, leader: leader, timeout: timeout,
-            at: .now, using: &generator)
+        if link.isStale(at: .now) {
+            link = link.withoutMeasurements
+            position = nil
+        }
+        return StoreExchange(
+            operation, of: client.configuration.peers.count, leader: leader, link: link,
+            position: position, timeout: timeout, at: .now, using: &generator)
     }
 
     /// Updates the list of peers if a "not the leader" reply suggests that the cluster file is out

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 internal import RaftClient
 internal import RaftWire
 
@@ -26,35 +26,16 @@ struct StoreConversation: Sendable {
         let content: StoreDatagram.PieceOperation
         var attempt = 0
         var firstSendTime = Instant.zero
+        var lastSendTime = Instant.zero
         var nextSendTime = Instant.zero
+        var backlog = ClientLink.Backlog()
         /// The peer's last rejection of this datagram, or `nil` if there is none or the peer has
         /// become unreachable.
         var refusal: StoreReply?
     }
 
-    /// The maximum number of datagrams in flight, which is a third of what fits into a socket's
-    /// buffer.
-    private static let maximumInFlight = 32
-
-    /// The upper limit for the round-trip time that is added to each retry interval.
-    ///
-    /// Without it, one slow reply could postpone the next retry until after the client has given
-    /// up.
-    private static let longestRoundTrip = Duration.milliseconds(200)
-
     /// How long to wait before asking a peer again after it has replied "not the leader".
     private static let searchBackoff = Duration.milliseconds(25)
-
-    /// The Raft timing that the client assumes the cluster to use.
-    ///
-    /// The client's traffic must not delay heartbeats so much that the leader loses its lease. The
-    /// congestion window calculates the tolerable delay from this timing. It is the default timing,
-    /// with 100 ms of the lease reserved for stopping the service and for the followers' traffic.
-    private static let timing = {
-        var timing = Timing()
-        timing.leaseNotice = .milliseconds(100)
-        return timing
-    }()
 
     /// The random number that identifies the request in all of its datagrams.
     private let number: UInt64
@@ -68,12 +49,9 @@ struct StoreConversation: Sendable {
     private var nextUnsentIndex = 0
     private var response: PayloadAssembler?
 
-    /// The most recently measured round-trip time.
-    private var roundTrip = Duration.zero
-
-    /// The congestion window, which keeps a long request or response from delaying the leader's
-    /// heartbeats on a slow link.
-    var window = CongestionWindow.initialForClient
+    /// The link to the leader, which keeps a long request or response from delaying the leader's
+    /// heartbeats.
+    private(set) var link: ClientLink
 
     /// The outcome of the conversation, or `nil` while it is in progress.
     private(set) var outcome: Outcome?
@@ -91,7 +69,8 @@ struct StoreConversation: Sendable {
     ///
     /// - Precondition: A request to several peers fits into a single datagram.
     init(
-        _ request: [UInt8], to peers: [Int], using generator: inout some RandomNumberGenerator
+        _ request: [UInt8], to peers: [Int], over link: ClientLink,
+        using generator: inout some RandomNumberGenerator
     ) {
         let offsets = PayloadPiece.pieceOffsets(of: request.count)
         precondition(peers.count == 1 || offsets.count == 1, "a long question has one receiver")
@@ -103,6 +82,8 @@ struct StoreConversation: Sendable {
                 OutgoingDatagram(peer: peer, content: .request(PayloadPiece(of: request, at: $0)))
             }
         }
+        self.link = link
+        self.link.beginRequest()
     }
 
     /// The time at which to call ``takeDueDatagrams(at:)`` again if no reply arrives first.
@@ -121,13 +102,16 @@ struct StoreConversation: Sendable {
         while nextUnsentIndex < datagrams.count, canSendDatagram(at: now) {
             inFlight.append(nextUnsentIndex)
             datagrams[nextUnsentIndex].firstSendTime = now
-            window.recordSend(inFlight: inFlight.count, at: now)
+            datagrams[nextUnsentIndex].backlog = ClientLink.Backlog(
+                count: inFlight.count, oldestSendTime: datagrams[inFlight[0]].firstSendTime)
+            link.recordSend(inFlight: inFlight.count, at: now)
             nextUnsentIndex += 1
         }
         return inFlight.filter { datagrams[$0].nextSendTime <= now }.map { index in
             let query = Query.store(StoreDatagram(requestID: number, datagrams[index].content))
-            datagrams[index].nextSendTime =
-                now + roundTrip + RetryPolicy.once.retryDelay(after: datagrams[index].attempt)
+            let retryDelay = RetryPolicy.once.retryDelay(after: datagrams[index].attempt)
+            datagrams[index].lastSendTime = now
+            datagrams[index].nextSendTime = now + link.expectedRoundTrip + retryDelay
             datagrams[index].attempt += 1
             return PeerQuery.Request(
                 peerIndex: datagrams[index].peer, query: query,
@@ -141,8 +125,7 @@ struct StoreConversation: Sendable {
     /// A search for the leader is not limited, because it asks all peers at once.
     private mutating func canSendDatagram(at now: Instant) -> Bool {
         if isSearching, response == nil { return true }
-        return inFlight.count < Self.maximumInFlight
-            && window.hasRoom(inFlight: inFlight.count, at: now)
+        return link.hasRoom(inFlight: inFlight.count, at: now)
     }
 
     /// Measures the round trip of an in-flight datagram, and updates the congestion window.
@@ -150,10 +133,13 @@ struct StoreConversation: Sendable {
     /// Call this only for replies that the peer sends immediately. The time that it takes to
     /// execute a request would be mistaken for network delay.
     private mutating func recordRoundTrip(ofSlot slot: Int, at now: Instant) {
-        let elapsed = now - datagrams[inFlight[slot]].firstSendTime
-        roundTrip = min(elapsed, Self.longestRoundTrip)
-        window.recordRoundTrip(elapsed)
-        window.recordDelivery(1, of: inFlight.count, Self.timing)
+        let datagram = datagrams[inFlight[slot]]
+        // If all later datagrams are still in flight, none of them has overtaken this one.
+        let isOvertaken = inFlight.count - slot < nextUnsentIndex - inFlight[slot]
+        let copy: ClientLink.Copy = datagram.attempt == 1 ? .only : isOvertaken ? .retry : .unknown
+        link.recordReply(
+            to: copy, after: now - datagram.firstSendTime, behind: datagram.backlog, at: now)
+        if datagram.attempt > 1 { link.recordReplyToRetry(after: now - datagram.lastSendTime) }
     }
 
     /// Handles a reply from a peer, or the report that a peer is unreachable.
@@ -237,10 +223,4 @@ struct StoreConversation: Sendable {
             outcome = .refused(reply)
         }
     }
-}
-
-extension CongestionWindow {
-    /// The initial congestion window of a client, which has to share the leader's link with the
-    /// followers.
-    package static let initialForClient = CongestionWindow(oneOf: 4)
 }

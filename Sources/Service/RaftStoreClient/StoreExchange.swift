@@ -13,7 +13,8 @@ package import RaftWire
 ///
 /// A change takes two requests. The first reads the store's log position. The second carries the
 /// transaction, with an idempotency token made of that position and a random number. Every retry
-/// uses the same token, so the store applies the change at most once.
+/// uses the same token, so the store applies the change at most once. A change that directly follows
+/// another one needs only the second request, because the earlier outcome gives a position.
 package struct StoreExchange: Sendable {
     /// The read or change that a ``StoreExchange`` performs.
     package enum Operation: Hashable, Sendable {
@@ -41,12 +42,13 @@ package struct StoreExchange: Sendable {
     private static let defaultSilenceTimeout = Duration.milliseconds(500)
 
     private let operation: Operation
-    private let peerCount: Int
+    private var peerCount: Int
     /// The time at which the exchange gives up.
     ///
     /// A long request or response may run past this time, as long as its datagrams keep getting
     /// through.
-    private let limit: Instant
+    private var limit: Instant
+    private let timeout: Duration
     private let silenceTimeout: Duration
     private var generator: SplitMix64
 
@@ -76,32 +78,54 @@ package struct StoreExchange: Sendable {
     ///
     /// `leader` is the index of the peer that responded last, or `nil` to search for the leader.
     /// `timeout` is how long to wait for a response, or for the next piece of a long response.
+    /// `position` is the ``nextPosition`` of an exchange that has just ended.
     package init(
-        _ operation: Operation, of peerCount: Int, leader: Int?, timeout: Duration, at now: Instant,
+        _ operation: Operation, of peerCount: Int, leader: Int?, link: ClientLink = ClientLink(),
+        position: LogIndex? = nil, timeout: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
         self.operation = operation
         self.peerCount = peerCount
         self.leader = leader
+        self.timeout = timeout
         limit = now + timeout
         silenceTimeout = min(timeout, Self.defaultSilenceTimeout)
         silenceDeadline = leader == nil ? limit : now + silenceTimeout
         self.generator = SplitMix64(seed: generator.next())
+        if let position {
+            transaction = operation.makeTransaction(since: position, using: &self.generator)
+        }
         (currentRequest, conversation) = Self.makeConversation(
-            for: operation, transaction, leader, peerCount, using: &self.generator)
+            for: operation, transaction, leader, peerCount, link, using: &self.generator)
     }
 
-    /// Whether the exchange cannot have changed the store, because it has not created a transaction
-    /// yet.
-    ///
-    /// Until it does, the caller can safely discard it and start over.
-    package var hasChangedNothing: Bool { transaction == nil }
+    /// Whether the exchange may search again, because it neither sends a transaction nor has just
+    /// heard from the leader.
+    package var maySearchAgain: Bool { !currentRequest.isChange && conversation.leader == nil }
 
-    /// The congestion window for the link to the leader, which the caller can carry over to the
-    /// next exchange.
-    package var window: CongestionWindow {
-        get { conversation.window }
-        set { conversation.window = newValue }
+    /// The link to the leader, which the caller can carry over to the next exchange.
+    package var link: ClientLink { conversation.link }
+
+    /// A recent log position for the token of the next change, or `nil` if the result gives none.
+    ///
+    /// Any position is safe that was committed before the token was made. But an old one would get
+    /// the change rejected as forgotten, and a change without effect returns an old revision.
+    package var nextPosition: LogIndex? {
+        guard case .success(.outcome(.done(let revision))) = result,
+            let token = transaction?.idempotencyToken, revision > token.since
+        else { return nil }
+        return revision
+    }
+
+    /// Starts the search for the leader and the timeout again, after the list of peers has changed.
+    ///
+    /// A transaction keeps its token, because it may have taken effect already.
+    package mutating func searchAgain(among peerCount: Int, at now: Instant) {
+        precondition(maySearchAgain, "the outcome of a change must not get lost")
+        self.peerCount = peerCount
+        leader = nil
+        limit = now + timeout
+        beginConversation(at: now)
     }
 
     /// The time at which to call ``takeDueDatagrams(at:)`` again if no reply arrives first.
@@ -111,10 +135,12 @@ package struct StoreExchange: Sendable {
 
     /// The time at which the current attempt is abandoned.
     ///
-    /// The deadline is extended while the peer makes progress.
+    /// The deadline is extended while the peer makes progress. After a long request, a leader that
+    /// is working on it gets the whole timeout, however long the request has taken to arrive.
     private var conversationDeadline: Instant {
-        max(
-            silenceDeadline, min(limit, conversation.lastPendingReplyTime + silenceTimeout),
+        let responseLimit = max(limit, conversation.lastProgressTime + timeout)
+        return max(
+            silenceDeadline, min(responseLimit, conversation.lastPendingReplyTime + silenceTimeout),
             conversation.lastProgressTime + silenceTimeout)
     }
 
@@ -143,7 +169,7 @@ package struct StoreExchange: Sendable {
     /// attempt asks for the log position instead, just to find the leader.
     private static func makeConversation(
         for operation: Operation, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
-        using generator: inout SplitMix64
+        _ link: ClientLink, using generator: inout SplitMix64
     ) -> (StoreRequest, StoreConversation) {
         var nextRequest =
             switch operation {
@@ -161,7 +187,8 @@ package struct StoreExchange: Sendable {
             bytes = nextRequest.encoded
         }
         let receivers = leader.map { [$0] } ?? Array(0..<peers)
-        return (nextRequest, StoreConversation(bytes, to: receivers, using: &generator))
+        let link = leader == nil ? link.withoutMeasurements : link
+        return (nextRequest, StoreConversation(bytes, to: receivers, over: link, using: &generator))
     }
 
     /// Handles the outcome of the current conversation, and starts the next one unless the exchange
@@ -184,9 +211,13 @@ package struct StoreExchange: Sendable {
             return result = .failure(
                 isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided))
         }
+        beginConversation(at: now)
+    }
+
+    private mutating func beginConversation(at now: Instant) {
         silenceDeadline = leader == nil ? limit : min(limit, now + silenceTimeout)
         (currentRequest, conversation) = Self.makeConversation(
-            for: operation, transaction, leader, peerCount, using: &generator)
+            for: operation, transaction, leader, peerCount, link, using: &generator)
     }
 
     /// Handles the leader's response, which normally ends the exchange.
@@ -198,16 +229,25 @@ package struct StoreExchange: Sendable {
         case .read(currentRequest), .read(.nextValue): result = .success(response)
         case .read: break
         case .change where currentRequest.isChange: result = .success(response)
-        case .change(let term, let conditions, let changes):
+        case .change:
             guard transaction == nil else { return }
             guard case .position(let position) = response else {
                 return result = .success(.notUnderstood)
             }
-            transaction = StoreTransaction(
-                idempotencyToken: StoreTransaction.IdempotencyToken(
-                    number: generator.next(), since: position), term: term,
-                conditions: conditions, changes: changes)
+            transaction = operation.makeTransaction(since: position, using: &generator)
         }
+    }
+}
+
+extension StoreExchange.Operation {
+    /// Returns the transaction of a change with a new token, or `nil` for a read.
+    fileprivate func makeTransaction(since position: LogIndex, using generator: inout SplitMix64)
+        -> StoreTransaction?
+    {
+        guard case .change(let term, let conditions, let changes) = self else { return nil }
+        let token = StoreTransaction.IdempotencyToken(number: generator.next(), since: position)
+        return StoreTransaction(
+            idempotencyToken: token, term: term, conditions: conditions, changes: changes)
     }
 }
 

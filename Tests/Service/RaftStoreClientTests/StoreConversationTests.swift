@@ -10,7 +10,8 @@ struct StoreConversationTests {
     private var generator = SplitMix64(seed: 7)
 
     private mutating func conversation(_ bytes: Int, to peers: [Int]) -> StoreConversation {
-        StoreConversation([UInt8](repeating: 5, count: bytes), to: peers, using: &generator)
+        StoreConversation(
+            [UInt8](repeating: 5, count: bytes), to: peers, over: ClientLink(), using: &generator)
     }
 
     private func reply(
@@ -47,7 +48,7 @@ struct StoreConversationTests {
     }
 
     @Test(
-        "a large request and response survive loss and duplication, with at most 32 datagrams in flight"
+        "a large request and response survive loss and duplication, with at most 64 datagrams in flight"
     )
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])
@@ -57,7 +58,7 @@ struct StoreConversationTests {
         while conversation.outcome == nil, now < 60_000 {
             now += 10
             let requests = conversation.takeDueDatagrams(at: instant(now))
-            #expect(requests.count <= 32)
+            #expect(requests.count <= 64)
             for request in requests {
                 guard case .store(let datagram) = request.query else { continue }
                 let copies = UInt64.random(in: 0..<3, using: &generator)

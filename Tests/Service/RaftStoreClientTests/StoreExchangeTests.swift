@@ -10,11 +10,12 @@ import Testing
 struct StoreExchangeTests {
     private var generator = SplitMix64(seed: 7)
 
-    private mutating func change() throws -> StoreExchange {
+    private mutating func change(since position: LogIndex? = nil) throws -> StoreExchange {
         let key = try #require(StoreKey("a"))
         return StoreExchange(
-            .change(in: nil, if: [], [.put(key, value: [1])]), of: 3, leader: nil,
-            timeout: .seconds(2), at: instant(0), using: &generator)
+            .change(in: nil, if: [], [.put(key, value: [1])]), of: 3,
+            leader: position == nil ? nil : 1, position: position, timeout: .seconds(2),
+            at: instant(0), using: &generator)
     }
 
     private func reply(
@@ -117,6 +118,85 @@ struct StoreExchangeTests {
         #expect(change(in: second[0]) == first)
         #expect(exchange.takeDueDatagrams(at: instant(2_100)).isEmpty)
         #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
+    }
+
+    @Test("the time that a long change takes to arrive does not shorten the wait for its outcome")
+    mutating func slowUpload() throws {
+        let put = StoreChange.put(
+            try #require(StoreKey("a")), value: .init(repeating: 1, count: 999))
+        var exchange = StoreExchange(
+            .change(in: nil, if: [], [put]), of: 3, leader: 1, position: .zero,
+            timeout: .seconds(1), at: instant(0), using: &generator)
+        let pieces = exchange.takeDueDatagrams(at: instant(0))
+        exchange.handle(
+            .reply(.store(.incomplete), from: 1, sequence: pieces[0].sequence), at: instant(400))
+        for (now, isOver) in [(800, false), (1_200, false), (1_400, true)] as [(UInt64, Bool)] {
+            exchange.handle(
+                .reply(.store(.pending), from: 1, sequence: pieces[1].sequence), at: instant(now))
+            _ = exchange.takeDueDatagrams(at: instant(now))
+            #expect((exchange.result != nil) == isOver)
+        }
+    }
+
+    @Test("a change keeps its token when the list of peers changes")
+    mutating func newPeers() throws {
+        var exchange = try change(since: LogIndex(8))
+        let first = change(in: exchange.takeDueDatagrams(at: instant(0))[0])
+        _ = exchange.takeDueDatagrams(at: instant(500))
+        exchange.searchAgain(among: 4, at: instant(600))
+        let search = exchange.takeDueDatagrams(at: instant(600))
+        exchange.handle(reply(.position(LogIndex(20)), to: search[3]), at: instant(601))
+        #expect(first?.idempotencyToken?.since == LogIndex(8))
+        #expect(change(in: exchange.takeDueDatagrams(at: instant(601))[0]) == first)
+    }
+
+    @Test("an outcome gives the next change its log position, unless its revision may be old")
+    mutating func nextPosition() throws {
+        for (revision, next) in [(9, LogIndex(9)), (3, nil)] as [(UInt64, LogIndex?)] {
+            var exchange = try change(since: LogIndex(8))
+            let request = exchange.takeDueDatagrams(at: instant(0))[0]
+            exchange.handle(reply(.outcome(.done(LogIndex(revision))), to: request), at: instant(1))
+            _ = exchange.takeDueDatagrams(at: instant(1))
+            #expect(exchange.nextPosition == next)
+        }
+    }
+
+    @Test(
+        "successive changes apply once and in order, despite lost and late copies and new leaders")
+    mutating func order() throws {
+        let key = try #require(StoreKey("a"))
+        var store = Store()
+        var applied: [[UInt8]] = []
+        var network: [PeerQuery.Request] = []
+        var last: StoreExchange?
+        var now: UInt64 = 0
+        for number in 0..<100 as Range<UInt8> {
+            var exchange = StoreExchange(
+                .change(in: nil, if: [], [.put(key, value: [number])]), of: 3, leader: last?.leader,
+                position: last?.nextPosition, timeout: .seconds(600), at: instant(now),
+                using: &generator)
+            while exchange.result == nil {
+                now += 10
+                for request in exchange.takeDueDatagrams(at: instant(now)) {
+                    network += repeatElement(request, count: .random(in: 0...2, using: &generator))
+                }
+                network.shuffle(using: &generator)
+                let leader = Int(now / 3_000 % 3)
+                guard let request = network.popLast(), request.peerIndex == leader else { continue }
+                var response = StoreResponse.position(store.position)
+                if let transaction = change(in: request) {
+                    let entry = LogPosition(term: Term(1), index: store.position.next)
+                    response = .outcome(store.applyTransaction(transaction, at: entry))
+                    if store.revision == entry.index {
+                        applied += [store.entries[key]?.value ?? []]
+                    }
+                }
+                guard Bool.random(using: &generator) else { continue }
+                exchange.handle(reply(response, to: request), at: instant(now))
+            }
+            last = exchange
+        }
+        #expect(applied == (0..<100).map { [$0] })
     }
 }
 

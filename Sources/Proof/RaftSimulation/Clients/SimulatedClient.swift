@@ -74,6 +74,9 @@ struct SimulatedClient: Sendable {
     /// if it knows no leader.
     var leader: Int?
 
+    /// The log position that the last change has revealed, as between the batches of an import.
+    var position: LogIndex?
+
     /// The revision and value that the client last saw for each key, which it uses for conditional
     /// writes.
     var lastSeen: [StoreKey: KeyState] = [:]

@@ -39,7 +39,7 @@ extension SimulatedCluster {
             using: &generators.clients)
         clients[client].exchange = StoreExchange(
             operation.raftctlOperation(in: term), of: machines.count,
-            leader: guessedLeader ?? clients[client].leader,
+            leader: guessedLeader ?? clients[client].leader, position: clients[client].position,
             timeout: storeClientTimeout, at: Instant(now), using: &generators.clients)
         clients[client].wakeTime = .never
         advanceDatagramExchange(of: client)
@@ -60,6 +60,7 @@ extension SimulatedCluster {
         guard let exchange = clients[client].exchange else { return }
         if let result = exchange.result {
             clients[client].leader = exchange.leader
+            clients[client].position = exchange.nextPosition
             return self.finishOperation(operationOutcome(of: result), of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))

@@ -110,6 +110,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ) -> Action {
         switch (request.state, part) {
         case (.incomplete(var pieces), .request(let piece)):
+            // While the state still refers to the pieces, adding one would copy all of them.
+            request.state = .undecided
             pieces.add(piece)
             request.state = .incomplete(pieces)
             guard let payload = pieces.payload else { return .reply(.incomplete) }
