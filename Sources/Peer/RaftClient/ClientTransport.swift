@@ -11,6 +11,8 @@ final class SharedUDPSocket {
 
     init(boundTo address: SocketAddress) throws(SystemError) {
         socket = try UDPSocket(boundTo: address)
+        // The pages of seven distant peers arrive together, and exceed the usual buffer.
+        socket.enlargeBuffers()
     }
 }
 

@@ -48,7 +48,7 @@ extension ClusterClient {
         -> [Int]
     {
         guard case .reply(.state(let report), let sender, let sequence) = event,
-            queries.contains(where: { $0.isAwaitingReply(sequence, from: sender) })
+            queries.contains(where: { $0.awaitedQuery(sequence, from: sender) != nil })
         else { return [] }
         // A peer that was started with the new cluster file reports a member at its old address as
         // a foreign peer.
@@ -93,9 +93,10 @@ extension ClusterClient {
     func runSearchingForMovedPeers(_ query: inout PeerQuery, until deadline: Instant)
         throws(SystemError)
     {
-        repeat {
+        while !query.isFinished, query.missingPeers.isEmpty {
             try advanceQuery(&query, until: deadline)
-        } while !query.isFinished && query.missingPeers.isEmpty && .now < deadline
+            if .now >= deadline { break }
+        }
         let missing = query.missingPeers
         if !missing.isEmpty {
             var queries = [query, self.makeQuery(.state)]
@@ -106,7 +107,9 @@ extension ClusterClient {
             }
             query = queries[0]
         }
-        while !query.isFinished, .now < deadline { try advanceQuery(&query, until: deadline) }
+        while !query.isFinished, .now < query.extending(deadline) {
+            try advanceQuery(&query, until: query.extending(deadline))
+        }
         markUnresolvedPeers(in: &query)
     }
 

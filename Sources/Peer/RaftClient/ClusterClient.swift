@@ -40,6 +40,9 @@ package final class ClusterClient {
     /// It is `nil` if the caller has not named one.
     private(set) var designatedLocalPeer: Int?
 
+    /// A query that advances whenever another one does, so that their round trips overlap.
+    private var backgroundQuery: PeerQuery?
+
     /// Creates a client for a cluster.
     ///
     /// If keys are given, the client signs its requests, and drops unsigned replies unless the
@@ -103,9 +106,10 @@ package final class ClusterClient {
         _ query: inout PeerQuery, until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
-        var queries = [query]
+        var queries = [query] + (backgroundQuery.map { [$0] } ?? [])
         try advanceQueries(&queries, until: limit, or: descriptors, hangUpOf: output)
         query = queries[0]
+        backgroundQuery = queries.dropFirst().first
     }
 
     /// Runs one step of several queries: sends the requests that are due, waits for replies or
@@ -131,13 +135,15 @@ package final class ClusterClient {
     }
 
     /// Runs a query until `isEnough` returns true, the deadline passes, or no peer is left to ask.
+    ///
+    /// A peer that has begun its reply may finish it after the deadline.
     package func runQuery(
         _ query: inout PeerQuery, until deadline: Instant,
         isEnough: (PeerQuery) -> Bool = { _ in false }
     ) throws(SystemError) {
         repeat {
-            try advanceQuery(&query, until: deadline)
-        } while !isEnough(query) && !query.isFinished && .now < deadline
+            try advanceQuery(&query, until: query.extending(deadline))
+        } while !isEnough(query) && !query.isFinished && .now < query.extending(deadline)
         markUnresolvedPeers(in: &query)
     }
 
@@ -162,6 +168,21 @@ package final class ClusterClient {
         if let indices { query.restrict(toPeersAt: indices) }
         try runSearchingForMovedPeers(&query, until: deadline)
         return query.targets
+    }
+
+    /// Fetches all pages of the replies to a query, while `body` asks the peers something else.
+    package func fetchReplies<Result>(
+        to query: Query, ofPeersAt indices: [Int], until deadline: Instant,
+        meanwhile body: () throws -> Result
+    ) throws -> (targets: [PeerQuery.Target], result: Result) {
+        var query = makeQuery(query)
+        query.restrict(toPeersAt: indices)
+        backgroundQuery = query
+        defer { backgroundQuery = nil }
+        let result = try body()
+        query = backgroundQuery.take() ?? query
+        try runSearchingForMovedPeers(&query, until: deadline)
+        return (query.targets, result)
     }
 
     /// Asks only the peers at the given indices for their state.

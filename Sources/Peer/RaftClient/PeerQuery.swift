@@ -9,14 +9,25 @@ package import RaftWire
 ///
 /// A request that gets no reply is resent with the same sequence number. Each reply therefore
 /// counts only once, even if the network duplicates it. If a reply says that another page follows,
-/// the query requests that page too. The ``RetryPolicy`` sets the delays, and decides whether the
-/// query ends after one reply from each peer or keeps polling.
+/// the query requests that page too, and from a distant peer also later ones (`ReadAhead`). The
+/// ``RetryPolicy`` sets the delays, and decides whether the query ends after one reply from each
+/// peer or keeps polling.
 package struct PeerQuery: Sendable {
     /// The progress of a query to one peer, including the replies so far.
     package struct Target: Sendable {
+        /// The query whose reply is needed next.
         fileprivate(set) var query: Query
-        fileprivate(set) var sequence: UInt64
+
+        /// The requests of the current round that have no reply yet.
+        fileprivate var pending: [(sequence: UInt64, query: Query)]
         fileprivate(set) var attempt = 0
+        fileprivate var readAhead = ReadAhead()
+
+        /// The shortest time that a page has taken to arrive.
+        fileprivate var pageRoundTrip: Duration?
+
+        /// When the latest part of a reply arrived, or `nil` if no reply is under way.
+        fileprivate var lastProgressTime: Instant?
 
         /// Whether the client uses only short datagrams with this peer, because a long request got
         /// no reply.
@@ -48,10 +59,10 @@ package struct PeerQuery: Sendable {
         /// It is `nil` if no such reason is known.
         package fileprivate(set) var unreachable: UnreachableReason?
 
-        /// Returns the request to send now, and schedules its retry.
-        fileprivate mutating func makeRequest(to index: Int, _ policy: RetryPolicy, at now: Instant)
-            -> Request
-        {
+        /// Returns the requests to send now, and schedules their retry.
+        fileprivate mutating func makeRequests(
+            to index: Int, _ policy: RetryPolicy, at now: Instant
+        ) -> [Request] {
             if attempt == 0 { firstSendTime = now }
             // Some network paths lose only long datagrams, so a long request is retried as a short
             // one.
@@ -61,16 +72,33 @@ package struct PeerQuery: Sendable {
                 ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
             // A reply is never longer than its request, and a report often needs more room.
             if query.asksForState, attempt == 0 { bytes = Limits.datagramBytes }
-            nextSendTime = now + policy.retryDelay(after: attempt)
+            nextSendTime = now + (pageRoundTrip ?? .zero) + policy.retryDelay(after: attempt)
             attempt += 1
-            return Request(peerIndex: index, query: query, sequence: sequence, bytes: bytes)
+            return pending.map {
+                Request(peerIndex: index, query: $0.query, sequence: $0.sequence, bytes: bytes)
+            }
+        }
+
+        /// Learns from a page how far away the peer is, and whether long datagrams get through.
+        fileprivate mutating func measurePath(with page: ReceivedReply) {
+            let roundTrip = page.arrivalTime - page.requestTime
+            pageRoundTrip = min(pageRoundTrip ?? roundTrip, roundTrip)
+            // The reply of a distant peer arrives after the short retry, although nothing was lost.
+            if usesShortDatagrams, page.reply.needsLongDatagram { usesShortDatagrams = false }
+        }
+
+        /// The queries for the next round of pages, which is a single one if the peer is near.
+        fileprivate var nextPageQueries: [Query] {
+            let affordable = Int((pageRoundTrip ?? .zero) / PeerQuery.pageInterval)
+            return readAhead.queries(
+                beginningWith: query, atMost: min(affordable, PeerQuery.maximumPagesPerRound))
         }
     }
 
     /// A peer's reply, together with its arrival time and the time at which the request was first
     /// sent.
     package struct ReceivedReply: Hashable, Sendable {
-        package let reply: Reply
+        package var reply: Reply
         package let arrivalTime: Instant
         package let requestTime: Instant
     }
@@ -103,6 +131,14 @@ package struct PeerQuery: Sendable {
         /// The peer sent a challenge, and the latest request has been sent again.
         case challenged(Int)
 
+        var peerIndex: Int {
+            switch self {
+            case .reply(_, let index, _), .unreachable(_, let index), .unsigned(let index),
+                .challenged(let index):
+                index
+            }
+        }
+
         /// The event without anything that a health check has printed.
         var withoutCheckOutput: Self {
             guard case .reply(.state(var report), let index, let sequence) = self else {
@@ -112,6 +148,16 @@ package struct PeerQuery: Sendable {
             return .reply(.state(report), from: index, sequence: sequence)
         }
     }
+
+    /// The average time between two requests for pages, because a peer allows a burst, and then
+    /// drops what exceeds 500 a second.
+    private static let pageInterval = Duration.milliseconds(3)
+
+    /// Enough to fetch all metrics in one round, and a third of the burst that a peer allows.
+    private static let maximumPagesPerRound = 20
+
+    /// How long a peer that has begun its reply gets for each further part, besides the round trip.
+    private static let partTimeout = Duration.seconds(2)
 
     /// The progress of the query for each peer, in the order of the client's configuration.
     package private(set) var targets: [Target]
@@ -130,8 +176,8 @@ package struct PeerQuery: Sendable {
         self.policy = policy
         targets = (0..<peers).map { index in
             Target(
-                query: query, sequence: sequence + UInt64(index), nextSendTime: now,
-                firstSendTime: now)
+                query: query, pending: [(sequence + UInt64(index), query)],
+                nextSendTime: now, firstSendTime: now)
         }
         lastSequence = sequence + UInt64(peers) - 1
     }
@@ -144,26 +190,39 @@ package struct PeerQuery: Sendable {
     /// Whether every peer has either sent its complete reply or turned out to be unreachable.
     package var isFinished: Bool { targets.allSatisfy { $0.nextSendTime == nil } }
 
+    /// Returns `deadline`, or a later time while a peer is in the middle of its reply.
+    ///
+    /// A timeout is for peers that do not answer. A reply in pages takes several round trips, and
+    /// a distant peer must not look dead because of that.
+    package func extending(_ deadline: Instant) -> Instant {
+        targets.compactMap { target in
+            target.lastProgressTime.map { $0 + (target.pageRoundTrip ?? .zero) + Self.partTimeout }
+        }.reduce(deadline, max)
+    }
+
     /// Returns the requests that are due now, and schedules their retries.
     mutating func takeDueRequests(at now: Instant) -> [Request] {
-        targets.indices.compactMap { index in
+        targets.indices.flatMap { index -> [Request] in
             guard let nextSendTime = targets[index].nextSendTime, nextSendTime <= now else {
-                return nil
+                return []
             }
-            return targets[index].makeRequest(to: index, policy, at: now)
+            return targets[index].makeRequests(to: index, policy, at: now)
         }
     }
 
     /// Updates the query with a reply or an error.
     ///
-    /// A reply that does not match the outstanding request is ignored.
+    /// A reply that does not match an outstanding request is ignored, and so is a peer that the
+    /// client has discovered since the query began.
     mutating func handle(_ event: TransportEvent, at now: Instant) {
+        guard targets.indices.contains(event.peerIndex) else { return }
         switch event {
         case .reply(let reply, let index, let sequence):
-            guard targets[index].sequence == sequence, targets[index].attempt > 0,
-                targets[index].nextSendTime != nil, reply.matches(targets[index].query)
+            guard let asked = awaitedQuery(sequence, from: index), targets[index].attempt > 0,
+                reply.matches(asked)
             else { return }
-            handle(reply, from: index, at: now)
+            targets[index].pending.removeAll { $0.sequence == sequence }
+            handle(reply, to: asked, from: index, at: now)
         case .unreachable(let reason, let index): handle(reason, of: index, at: now)
         case .unsigned(let index):
             // An attacker can forge an unsigned reply. So it does not end the query, and it is
@@ -176,32 +235,45 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
+    private mutating func handle(_ reply: Reply, to asked: Query, from index: Int, at now: Instant) {
+        targets[index].lastProgressTime = now
         if case .state(let report) = reply, report.isShortened,
             !targets[index].hasRejectedShortenedReport
         {
             targets[index].hasRejectedShortenedReport = true
-            return scheduleRequest(targets[index].query, to: index, at: now)
-        }
-        let received = ReceivedReply(
-            reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
-        if policy.pollInterval == nil {
-            targets[index].replies.append(received)
-        } else {
-            targets[index].replies = [received]
+            return scheduleRequests([asked], to: index, at: now)
         }
         targets[index].unreachable = nil
-        if let query = reply.nextPage {
+        let received = ReceivedReply(
+            reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
+        if asked.asksForPage { targets[index].measurePath(with: received) }
+        targets[index].readAhead.add(received, answering: asked)
+        collectReplies(from: index, at: now)
+    }
+
+    /// Moves the pages whose turn has come to the peer's replies, and asks for the missing ones.
+    private mutating func collectReplies(from index: Int, at now: Instant) {
+        while let received = targets[index].readAhead.takeReply(to: targets[index].query) {
+            if policy.pollInterval != nil { targets[index].replies = [] }
+            targets[index].replies.append(received)
+            if received.reply.endOfPage == nil {
+                targets[index].readAhead = ReadAhead()
+                targets[index].pending = []
+            }
+            guard let next = received.reply.nextPage else {
+                return scheduleNextPollOrStop(index, now)
+            }
             guard targets[index].replies.count < Limits.maximumPages else {
                 targets[index].replies = []
                 return handle(.tooManyPages, of: index, at: now)
             }
-            // A peer allows a burst of pages, and then drops what exceeds 500 a second.
-            let delay: Duration = targets[index].replies.count < 32 ? .zero : .milliseconds(3)
-            scheduleRequest(query, to: index, at: max(now, received.requestTime + delay))
-        } else {
-            scheduleNextPollOrStop(index, now)
+            targets[index].query = next
         }
+        guard targets[index].pending.isEmpty else { return }
+        let delay = targets[index].replies.count < 32 ? .zero : Self.pageInterval
+        scheduleRequests(
+            targets[index].nextPageQueries, to: index,
+            at: max(now, targets[index].firstSendTime + delay))
     }
 
     private mutating func handle(_ reason: UnreachableReason, of index: Int, at now: Instant) {
@@ -224,15 +296,17 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    /// Returns whether the query is waiting for a reply with the given sequence number from the
-    /// peer at `index`.
-    func isAwaitingReply(_ sequence: UInt64, from index: Int) -> Bool {
-        targets[index].sequence == sequence && targets[index].nextSendTime != nil
+    /// Returns what the request with this sequence number asks of the peer at `index`, or `nil` if
+    /// the query is not waiting for a reply to it.
+    func awaitedQuery(_ sequence: UInt64, from index: Int) -> Query? {
+        guard targets.indices.contains(index), targets[index].nextSendTime != nil else { return nil }
+        return targets[index].pending.first { $0.sequence == sequence }?.query
     }
 
     /// Schedules an immediate retry for a peer that has not replied yet, because the client has
     /// learned a new address for it.
     mutating func askAgain(_ index: Int, at now: Instant) {
+        guard targets.indices.contains(index) else { return }
         let target = targets[index]
         let wasAsked = target.nextSendTime != nil || target.unreachable != nil
         guard target.replies.isEmpty, wasAsked else { return }
@@ -248,17 +322,17 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func scheduleNextPollOrStop(_ index: Int, _ now: Instant) {
+        targets[index].lastProgressTime = nil
         guard let pollInterval = policy.pollInterval else {
             targets[index].nextSendTime = nil
             return
         }
-        scheduleRequest(targets[index].query, to: index, at: now + pollInterval)
+        scheduleRequests([targets[index].query], to: index, at: now + pollInterval)
     }
 
-    private mutating func scheduleRequest(_ query: Query, to index: Int, at instant: Instant) {
-        lastSequence += 1
-        targets[index].query = query
-        targets[index].sequence = lastSequence
+    private mutating func scheduleRequests(_ queries: [Query], to index: Int, at instant: Instant) {
+        targets[index].pending = zip((lastSequence + 1)..., queries).map { ($0, $1) }
+        lastSequence += UInt64(queries.count)
         targets[index].attempt = 0
         targets[index].nextSendTime = instant
     }
@@ -339,5 +413,14 @@ package struct RetryPolicy: Hashable, Sendable {
     /// Returns how long to wait for a reply to the given attempt, where the first attempt is 0.
     package func retryDelay(after attempt: Int) -> Duration {
         retries[min(attempt, retries.count - 1)]
+    }
+}
+
+extension Reply {
+    /// Whether this reply cannot have fitted into a short datagram.
+    fileprivate var needsLongDatagram: Bool {
+        let datagram = Datagram.reply(self, from: NodeID(1), sequence: 1)
+        let codec = DatagramCodec(cluster: "a")
+        return (try? codec.encode(datagram, maximumBytes: Limits.queryBytes)) == nil
     }
 }

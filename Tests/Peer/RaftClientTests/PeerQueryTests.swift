@@ -49,9 +49,9 @@ struct PeerQueryTests {
         #expect(query.takeDueRequests(at: instant(50)).map(\.bytes) == [768])
         let page = MetricsPage(text: "a 1\n", next: 1)
         query.handle(.reply(.metrics(page), from: 0, sequence: 100), at: instant(60))
-        // The next page takes the same path.
-        #expect(query.takeDueRequests(at: instant(60)).map(\.bytes) == [768])
-        #expect(query.takeDueRequests(at: instant(110)).map(\.bytes) == [768])
+        // The next pages take the same path.
+        #expect(Set(query.takeDueRequests(at: instant(60)).map(\.bytes)) == [768])
+        #expect(Set(query.takeDueRequests(at: instant(170)).map(\.bytes)) == [768])
     }
 
     @Test(

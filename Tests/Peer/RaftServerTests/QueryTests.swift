@@ -178,6 +178,22 @@ struct QueryTests {
         #expect(page.changes[0].age == page.changes[1].age)
     }
 
+    @Test("the later pages of the metrics show the same moment as the first page")
+    func metricsPages() {
+        var rig = Rig()
+        func received(after line: UInt64) -> Substring? {
+            guard case .metrics(let page)? = rig.ask(.metrics(after: line)) else { return nil }
+            return page.text.split(separator: "\n").first
+        }
+        let counter = rig.metrics.lines.firstIndex { $0.hasPrefix("raft_datagrams_received_total") }
+        let line = UInt64(counter ?? 0)
+        _ = received(after: 0)
+        let first = received(after: line)
+        #expect(first != nil && received(after: line) == first)
+        _ = received(after: 0)
+        #expect(received(after: line) != first)
+    }
+
     @Test("the Prometheus counters exist from startup, with the value 0")
     func metrics() throws {
         var rig = Rig()

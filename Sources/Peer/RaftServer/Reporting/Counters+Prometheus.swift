@@ -11,6 +11,14 @@ extension RaftServer {
         return text
     }
 
+    /// Returns the metrics from which to take a later page, or `nil` if new ones are needed.
+    ///
+    /// All pages of a reply then show the same moment, and the peer formats the lines only once.
+    package func metricsBeingRead(afterLine line: UInt64, at now: Instant) -> PrometheusText? {
+        guard line > 0, let pagedMetrics, now < pagedMetrics.expiry else { return nil }
+        return pagedMetrics.text
+    }
+
     private func addStateMetrics(to text: inout PrometheusText, at now: Instant) {
         text.addGauge("raft_term", "Current term.", "\(node.durable.term)")
         text.addStateGauge(
@@ -93,9 +101,20 @@ extension RaftServer {
     }
 }
 
+/// Metrics that a peer keeps while a client fetches their pages.
+struct PagedMetrics: Hashable, Sendable {
+    let text: PrometheusText
+    let expiry: Instant
+
+    init(_ text: PrometheusText, at now: Instant) {
+        self.text = text
+        expiry = now + .seconds(5)
+    }
+}
+
 /// Builds a list of metrics in the Prometheus text format, each with its help text, its type and
 /// its samples.
-package struct PrometheusText {
+package struct PrometheusText: Hashable, Sendable {
     /// The labels that every sample starts with, already formatted.
     let labels: String
 

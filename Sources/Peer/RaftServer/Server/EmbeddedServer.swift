@@ -264,8 +264,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             }
             peer.sendStateReport(state, withLease: asksForLease, to: client, &step)
         case .metrics(let line, let client):
-            peer.sendMetricsPage(
-                peer.prometheusMetrics(at: step.now), afterLine: line, to: client, &step)
+            let text =
+                peer.metricsBeingRead(afterLine: line, at: step.now)
+                ?? peer.prometheusMetrics(at: step.now)
+            peer.sendMetricsPage(text, afterLine: line, to: client, &step)
         case .store(_, let client): peer.sendStoreReply(.noStore, to: client, &step)
         }
     }

@@ -155,6 +155,7 @@ extension RaftServer {
         _ metrics: PrometheusText, afterLine line: UInt64, to client: ReplyRecipient,
         _ step: inout ServerStep
     ) {
+        if line == 0 { pagedMetrics = PagedMetrics(metrics, at: step.now) }
         let bytes = try? codec.encodeMetricsPage(
             metrics.lines, after: line, from: node.id, sequence: client.sequence,
             maximumBytes: client.maximumReplyBytes)

@@ -48,6 +48,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var leaderHistory = LeaderChangeHistory()
     var outages: OutageHistory
     var counters = Counters()
+
+    /// The metrics whose first page a client has asked for most recently.
+    var pagedMetrics: PagedMetrics?
     var clusterHealth = ClusterHealthMonitor()
     var dropSummary = DropSummary()
     var heartbeatDelay = HeartbeatDelayMonitor()

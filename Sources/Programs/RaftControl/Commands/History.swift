@@ -39,20 +39,13 @@ extension Command {
             examples: ["raftctl history"])
     ) { context in
         let client = try context.makeClient()
-        var targets = try client.fetchReplies(to: .history, until: context.deadline)
-        if targets.contains(where: \.lacksPages),
-            case let deadline = context.withDefaultTimeout(.seconds(20)).deadline, deadline > .now
-        {
-            // A long history takes a hundred round trips, but a dead peer must not cost that time.
-            let answering = targets.indices.filter { !targets[$0].replies.isEmpty }
-            targets = try client.fetchReplies(to: .history, ofPeersAt: answering, until: deadline)
-        }
+        let targets = try client.fetchReplies(to: .history, until: context.deadline)
         let clock = HistoryClock()
         guard let timeline = client.configuration.timeline(of: targets, clock) else {
             throw client.configuration.noReplyError(within: context.timeout)
         }
         if targets.contains(where: \.lacksPages) {
-            context.console.printNotice("some lines may be missing; try a longer --timeout")
+            context.console.printNotice("some lines may be missing, because a peer has stopped answering")
         }
         if let notice = client.configuration.minorityNotice(for: targets) {
             context.console.printNotice(notice)

@@ -37,29 +37,24 @@ extension Command {
     ) { context in
         let client = try context.makeClient()
         var asked = Array(client.configuration.peers.indices)
-        if context.arguments.has(.metricsHere) {
+        let isHere = context.arguments.has(.metricsHere)
+        if isHere {
             let ids = try context.localPeerIDs(
                 client, named: context.peerID(from: .metricsHere, client), suggesting: "--here ID")
             asked = ids.compactMap(client.index)
         }
-        let targets = try client.fetchReplies(
-            to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
-        let configuration = client.configuration
-        let answering = asked.filter { targets[$0].metrics != nil }
-        let deadline = Instant.now + context.timeout
-        let text: String
-        if context.arguments.has(.metricsHere) {
-            let view = try client.fetchClusterView(ofPeersAt: answering, until: deadline)
-            text = configuration.metricsText(of: targets, at: asked, partialView: view)
-        } else {
-            // A silent peer has already cost one full timeout, so query only the peers that have
-            // replied.
-            let view =
-                try answering == asked
-                ? client.pollClusterHealth(until: deadline, isGood: \.verdict.isConclusive).view
-                : client.fetchClusterView(ofPeersAt: answering, until: deadline)
-            text = configuration.metricsText(of: targets, at: asked, fullView: view)
+        // No metric shows the output of a health check, and asking for it can cost a round trip.
+        client.wantsCheckOutput = false
+        let deadline = context.withFreshDeadline.deadline
+        let (targets, view) = try client.fetchReplies(
+            to: .metrics(after: 0), ofPeersAt: asked, until: deadline
+        ) {
+            try isHere
+                ? client.fetchClusterView(ofPeersAt: asked, until: deadline)
+                : client.pollClusterHealth(until: deadline, isGood: \.verdict.isConclusive).view
         }
+        let text = client.configuration.metricsText(
+            of: targets, at: asked, fullView: isHere ? nil : view, partialView: view)
         try context.console.write(text)
         guard targets.containsCompleteMetrics else {
             throw client.configuration.noReplyError(fromPeersAt: asked, within: context.timeout)

@@ -91,12 +91,9 @@ struct QueryScheduler {
     }
 
     mutating func updateQuery(_ kind: QueryKind, _ query: PeerQuery) {
+        guard let round = queriesByKind[kind] else { return }
         queriesByKind[kind]?.query = query
-        // A long history takes a hundred round trips.
-        if kind == .history, let last = query.targets.compactMap(\.replies.last?.arrivalTime).max()
-        {
-            queriesByKind[kind]?.deadline = last + timeout
-        }
+        queriesByKind[kind]?.deadline = query.extending(round.startedAt + timeout)
     }
 
     /// Returns the query of the given kind if its result is ready to use, and `nil` otherwise.

@@ -284,7 +284,8 @@ extension ServiceServer {
             peer.sendStateReport(
                 makeStateReport(at: step.now), withLease: asksForLease, to: client, &step.peer)
         case .metrics(let line, let client):
-            peer.sendMetricsPage(metrics(at: step.now), afterLine: line, to: client, &step.peer)
+            let text = peer.metricsBeingRead(afterLine: line, at: step.now) ?? metrics(at: step.now)
+            peer.sendMetricsPage(text, afterLine: line, to: client, &step.peer)
         case .store(let datagram, let client):
             storeHandler.handleDatagram(datagram, from: client, on: &peer, &step)
         }
