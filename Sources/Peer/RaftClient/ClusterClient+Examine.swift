@@ -10,12 +10,13 @@ extension ClusterClient {
     ///
     /// A failover or a startup takes only a moment, and should not be reported as a fault. So while
     /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
-    /// ends at the deadline.
+    /// ends at the deadline, and the wait for a single peer ends once it has been silent for
+    /// `silenceLimit`.
     ///
     /// - Returns: The last view of the cluster, and the latest round-trip time to each peer.
     package func pollClusterHealth(
         until deadline: Instant, settlingTime: Duration = .milliseconds(500),
-        isGood: (ClusterView) -> Bool
+        silenceLimit: Duration? = nil, isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, pollInterval: .milliseconds(25))
         var query = makeQuery(.paths, policy)
@@ -28,7 +29,10 @@ extension ClusterClient {
             try runQuery(&query, until: deadline) { query in
                 let view = view(of: query)
                 if view.hasUnknownMembers, .now >= nextDiscoveryTime { return true }
-                guard view.isComplete, !view.isProbingPaths else { return false }
+                let isComplete =
+                    silenceLimit.map { self.isComplete(view, exceptForPeersSilentFor: $0) }
+                    ?? view.isComplete
+                guard isComplete, !view.isProbingPaths else { return false }
                 return isGood(view) || .now >= start + settlingTime
             }
             guard view(of: query).hasUnknownMembers, .now >= nextDiscoveryTime, .now < deadline

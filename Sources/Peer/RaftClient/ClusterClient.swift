@@ -40,6 +40,8 @@ package final class ClusterClient {
     /// It is `nil` if the caller has not named one.
     private(set) var designatedLocalPeer: Int?
 
+    private(set) var silence = SilenceTracker()
+
     /// A query that advances whenever another one does, so that their round trips overlap.
     private var backgroundQuery: PeerQuery?
 
@@ -67,6 +69,7 @@ package final class ClusterClient {
         transport = try ClientTransport(other, keys, book)
         transport.peerAddresses.copyLearnedAddresses(from: known)
         configuration = other
+        silence = SilenceTracker()
         designatedLocalPeer = localPeer.flatMap { index(of: $0.id) }
         if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
     }
@@ -121,12 +124,14 @@ package final class ClusterClient {
         for index in queries.indices {
             for request in queries[index].takeDueRequests(at: .now) {
                 try transport.send(request, wantsCheckOutput: wantsCheckOutput && isSigning)
+                silence.recordRequest(to: request.peerIndex, at: .now)
             }
         }
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receiveEvents(
             until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output
         ).map { wantsCheckOutput ? $0 : $0.withoutCheckOutput }
+        for event in events { silence.record(event) }
         let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
         for index in queries.indices {
             for event in events { queries[index].handle(event, at: .now) }

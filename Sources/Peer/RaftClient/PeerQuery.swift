@@ -235,7 +235,8 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    private mutating func handle(_ reply: Reply, to asked: Query, from index: Int, at now: Instant) {
+    private mutating func handle(_ reply: Reply, to asked: Query, from index: Int, at now: Instant)
+    {
         targets[index].lastProgressTime = now
         if case .state(let report) = reply, report.isShortened,
             !targets[index].hasRejectedShortenedReport
@@ -299,7 +300,9 @@ package struct PeerQuery: Sendable {
     /// Returns what the request with this sequence number asks of the peer at `index`, or `nil` if
     /// the query is not waiting for a reply to it.
     func awaitedQuery(_ sequence: UInt64, from index: Int) -> Query? {
-        guard targets.indices.contains(index), targets[index].nextSendTime != nil else { return nil }
+        guard targets.indices.contains(index), targets[index].nextSendTime != nil else {
+            return nil
+        }
         return targets[index].pending.first { $0.sequence == sequence }?.query
     }
 

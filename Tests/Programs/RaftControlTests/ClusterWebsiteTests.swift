@@ -18,6 +18,11 @@ private final class Visitor {
     /// How far the clock of the loop is ahead, so that no test has to wait for a timer.
     var skew = Duration.zero
 
+    /// The time that the clock of the loop always shows, if it is stopped.
+    var stoppedTime: Instant?
+
+    private var now: Instant { stoppedTime ?? .now + skew }
+
     init(_ peers: FakePeers, timeout: Duration = .seconds(60)) throws {
         let context = try peers.context("serve", on: CapturedOutput())
         site = ClusterWebsite(
@@ -30,9 +35,17 @@ private final class Visitor {
     var peerIDs: String { site.client.configuration.peers.map { "\($0.id)" }.joined() }
 
     func iterate() throws {
-        site.startQueries(for: &harness.handler.server, and: [], at: .now + skew)
+        site.startQueries(for: &harness.handler.server, and: [], at: now)
         try site.sendQueriesAndAwaitReply(until: .now + .milliseconds(10))
-        _ = site.answerHTTPRequests(&harness.handler.server, at: .now + skew)
+        _ = site.answerHTTPRequests(&harness.handler.server, at: now)
+    }
+
+    func iterate(until isDone: () -> Bool) throws {
+        let end = Instant.now + .seconds(20)
+        while !isDone() {
+            try #require(Instant.now < end)
+            try iterate()
+        }
     }
 
     /// Runs the loop until a connection has received `text`, and returns all that it has received.
@@ -75,6 +88,22 @@ struct ClusterWebsiteTests {
             verify(visitor.harness.text(state), is: "")
             visitor.skew = .seconds(60)
             try visitor.read(state, until: "no answer in time")
+        }
+    }
+
+    @Test("a silent peer delays only the first answer, and its return is noticed without a client")
+    func rememberedSilence() throws {
+        try withFakePeers { peers in
+            peers.change { $0.silent = [3] }
+            let visitor = try Visitor(peers, timeout: .seconds(1))
+            // With this clock no query times out, so only the remembered silence can end a wait.
+            visitor.stoppedTime = .now
+            #expect(try visitor.get("/state").contains("no answer in time"))
+            #expect(try visitor.get("/metrics").contains(#"peer="3"} 0"#))
+            // The requests of the clients lead to other queries than this one.
+            try visitor.iterate { peers.queries(receivedBy: 3).contains(.state) }
+            peers.change { $0.silent = [] }
+            try visitor.iterate { visitor.site.deadline == nil }
         }
     }
 

@@ -33,6 +33,17 @@ struct MoveStartTests {
         }
     }
 
+    @Test("a visit counts the time for which its machine was silent before the move")
+    func earlierSilence() throws {
+        var view = try servingView()
+        view.peers[1].status = .unreachable(.noAnswer)
+        var move = ServiceMove(
+            .visitOfPeer2, .init(handOver: .seconds(4), isExplicit: false),
+            targetSilentSince: instant(8_500), at: instant(10_000))
+        let actions = [10_400, 10_500].map { move.step(view, at: instant($0)) }
+        #expect(actions == [.wait, .finish(MoveOutcome(ending: .unreachable([peer2])))])
+    }
+
     @Test("a drain waits 30 s for a standby, and a visit 5 min, unless there is a --timeout")
     func warmUpLimit() throws {
         let rows: [(goal: Goal, timeout: Duration?, limit: Double, warming: [NodeID])] = [

@@ -45,7 +45,8 @@ extension Command {
             throw client.configuration.noReplyError(within: context.timeout)
         }
         if targets.contains(where: \.lacksPages) {
-            context.console.printNotice("some lines may be missing, because a peer has stopped answering")
+            context.console.printNotice(
+                "some lines may be missing, because a peer has stopped answering")
         }
         if let notice = client.configuration.minorityNotice(for: targets) {
             context.console.printNotice(notice)

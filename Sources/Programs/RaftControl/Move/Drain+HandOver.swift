@@ -97,8 +97,9 @@ struct Drain {
     ///
     /// `prefix` names the cluster if the command drains several.
     func warnIfMajorityNeedsMachine(prefix: String = "") throws {
-        let view = try client.fetchClusterView(until: .now + .milliseconds(500)) {
-            $0.isComplete || $0.majorityWarning(without: ids) == nil
+        let view = try client.fetchClusterView(until: .now + MoveDriver.pollTimeout) {
+            client.isComplete($0, exceptForPeersSilentFor: MoveDriver.pollTimeout)
+                || $0.majorityWarning(without: ids) == nil
         }
         guard let warning = view.majorityWarning(without: ids) else { return }
         context.console.printNotice("\(prefix)warning: \(warning)")

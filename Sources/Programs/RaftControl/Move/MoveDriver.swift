@@ -30,6 +30,9 @@ struct MoveDriver {
     /// The longest wait for one reply, during which a signal goes unnoticed.
     private static let requestTimeout = Duration.seconds(2)
 
+    /// How long a peer gets to report its state, which a silent peer costs only once in a command.
+    static let pollTimeout = Duration.milliseconds(500)
+
     /// Prepares a move whose successor has to be elected within the timeout of `context`.
     init(
         _ goal: ServiceMove.Goal, monitoringFor time: Duration? = nil,
@@ -40,7 +43,7 @@ struct MoveDriver {
             handOver: context.timeout, isExplicit: context.arguments.has(.timeout))
         move = ServiceMove(
             goal, timeouts, monitoringFor: time, alreadyDrained: alreadyDrained, pauses: pauses,
-            at: .now)
+            targetSilentSince: goal.target.flatMap(client.startOfSilence), at: .now)
         view = ClusterView(of: [], in: client.configuration)
         self.context = context
         self.client = client
@@ -70,14 +73,16 @@ struct MoveDriver {
         // Before `drain --all` begins, the peers test their paths to each other.
         if case .vacate = move.goal, move.phase == .checking {
             let limit = min(context.timeout / 4, Self.requestTimeout)
-            return try client.pollClusterHealth(until: .now + limit) { $0.pathFindings.isEmpty }
-                .view
+            return try client.pollClusterHealth(until: .now + limit, silenceLimit: Self.pollTimeout)
+            {
+                $0.pathFindings.isEmpty
+            }.view
         }
         // A machine that is off must not slow down every poll.
         let start = Instant.now
         let expected = view.reports.map(\.id)
-        return try client.fetchClusterView(until: start + .milliseconds(500)) { next in
-            if next.isComplete { return true }
+        return try client.fetchClusterView(until: start + Self.pollTimeout) { next in
+            if client.isComplete(next, exceptForPeersSilentFor: Self.pollTimeout) { return true }
             return move.phase != .checking && .now >= start + ServiceMove.pollInterval
                 && next.reports.count >= next.quorum
                 && expected.allSatisfy { next.report(of: $0) != nil }

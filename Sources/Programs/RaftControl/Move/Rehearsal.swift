@@ -44,7 +44,9 @@ struct Rehearsal {
     ///
     /// - Throws: `CommandError` if the cluster is in no state to be rehearsed.
     init(of named: [NodeID], _ context: CommandContext, _ client: ClusterClient) throws {
-        let view = try client.pollClusterHealth(until: .now + .seconds(1)) {
+        let view = try client.pollClusterHealth(
+            until: .now + .seconds(1), silenceLimit: MoveDriver.pollTimeout
+        ) {
             $0.leaderReport != nil && $0.leaderServiceProblem == nil
         }.view
         func refusal(_ reason: String) -> CommandError {

@@ -32,6 +32,10 @@ final class ClusterWebsite {
     /// file.
     private static let refreshInterval = Duration.seconds(1)
 
+    /// How long after its last HTTP client the site keeps asking a silent peer, which is longer than
+    /// the usual interval between two scrapes.
+    private static let silenceWatchTime = Duration.seconds(120)
+
     let client: ClusterClient
     private(set) var handler: ClusterRequestHandler
     private var scheduler: QueryScheduler
@@ -42,6 +46,9 @@ final class ClusterWebsite {
     /// That is necessary if the cluster file omits this machine's peer.
     private var nextDiscoveryQuery = Instant.zero
     private var nextFileReload = Instant.zero
+    private var silenceWatchEnd = Instant.zero
+    /// The indices of the peers that the query of the kind `silentPeers` asks.
+    private var silentPeers: [Int] = []
 
     /// The command's context, which says where to reload the cluster file and the keys from.
     ///
@@ -97,7 +104,10 @@ final class ClusterWebsite {
     ) {
         lendServerToHandler(&server) {
             var neededQueries = handler.neededQueries + others
-            if !neededQueries.isEmpty { reloadClusterFileAndKeys(at: now) }
+            if !neededQueries.isEmpty {
+                reloadClusterFileAndKeys(at: now)
+                silenceWatchEnd = now + Self.silenceWatchTime
+            }
             let needsLocalPeers = neededQueries.contains(.localState) || hasReadinessRequest
             if needsLocalPeers { findLocalPeers(at: now) }
             // If the cluster file omits this machine's peer, only the other peers can report its
@@ -113,6 +123,20 @@ final class ClusterWebsite {
             }
             if handler.watchers.isEmpty { scheduler.endRepeatingStateQuery() }
         }
+        keepAskingSilentPeers(at: now)
+    }
+
+    /// Asks the silent peers between two HTTP requests too.
+    ///
+    /// The next request then knows at once whether they are still silent. This begins before the
+    /// timeout of the query that has noticed the silence, so that there is no pause.
+    private func keepAskingSilentPeers(at now: Instant) {
+        let silent =
+            now < silenceWatchEnd ? client.indicesOfPeers(silentFor: scheduler.timeout / 2) : []
+        guard silent != silentPeers else { return }
+        silentPeers = silent
+        scheduler.discardQuery(.silentPeers)
+        if !silent.isEmpty { startQuery(.silentPeers, at: now) }
     }
 
     private var hasReadinessRequest: Bool {
@@ -150,6 +174,13 @@ final class ClusterWebsite {
         case .metrics: scheduler.beginQuery(kind, client.makeQuery(.metrics(after: 0)), at: now)
         case .history:
             scheduler.beginQuery(kind, client.makeQuery(.history), at: now)
+        case .silentPeers:
+            let interval = Duration.milliseconds(100)
+            var query = client.makeQuery(
+                .state, RetryPolicy(retries: [interval], pollInterval: interval))
+            query.restrict(toPeersAt: silentPeers)
+            scheduler.beginQuery(kind, query, isRepeated: true, at: now)
+            scheduler.markResultDelivered(kind)
         }
     }
 
@@ -197,6 +228,15 @@ final class ClusterWebsite {
         return results
     }
 
+    /// Returns a query's result if it is ready, without waiting again for a silent peer.
+    private func deliverResult(
+        of kind: QueryScheduler.QueryKind, isKnown: Bool = false, at now: Instant
+    ) -> PeerQuery? {
+        guard let query = scheduler.queriesByKind[kind]?.query else { return nil }
+        let isFinished = client.isFinished(query, exceptForPeersSilentFor: scheduler.timeout)
+        return scheduler.deliverResultIfReady(of: kind, isKnown: isKnown || isFinished, at: now)
+    }
+
     private func viewFromLocalPeers(at now: Instant) -> ClusterView? {
         scheduler.queriesByKind[.localState]?.query.makeClusterView(
             of: client.configuration, at: now)
@@ -240,6 +280,7 @@ final class ClusterWebsite {
         handler.configuration = client.configuration
         handler.localPeerIndices = []
         lastLocalPeerSearch = nil
+        silentPeers = []
         for kind in QueryScheduler.QueryKind.allCases { scheduler.discardQuery(kind) }
         needsHistoryRefresh = true
     }
@@ -249,7 +290,7 @@ final class ClusterWebsite {
     private func answerHealthChecks(at now: Instant) {
         guard let round = scheduler.queriesByKind[.localState] else { return }
         let isKnown = handler.canAnswerHealthChecks(from: round.query, at: now)
-        if let query = scheduler.deliverResultIfReady(of: .localState, isKnown: isKnown, at: now) {
+        if let query = deliverResult(of: .localState, isKnown: isKnown, at: now) {
             handler.answerHealthChecks(from: query, at: now)
         } else if !round.hasDeliveredResult {
             handler.answerHealthChecksEarlyIfHealthy(round.query, at: now)
@@ -260,7 +301,7 @@ final class ClusterWebsite {
     ///
     /// If the history is out of date, this starts a new query.
     private func updateLeaderHistory(at now: Instant) {
-        if let query = scheduler.deliverResultIfReady(of: .history, at: now) {
+        if let query = deliverResult(of: .history, at: now) {
             scheduler.discardQuery(.history)
             let clock = HistoryClock(now: now)
             let timeline = client.configuration.timeline(of: query.targets, clock)
@@ -296,7 +337,7 @@ final class ClusterWebsite {
             $0.at + scheduler.maximumResultAge >= round.startedAt ? $0.view : nil
         }
         guard view != nil || now >= round.deadline,
-            let targets = scheduler.deliverResultIfReady(of: .metrics, at: now)?.targets
+            let targets = deliverResult(of: .metrics, at: now)?.targets
         else { return nil }
         let text = client.configuration.metricsText(
             of: targets, at: Array(targets.indices), fullView: view)
@@ -313,7 +354,8 @@ final class ClusterWebsite {
             var view = round.query.makeClusterView(of: client.configuration, at: now)
             view.localPeers = localPeers
             let isKnown =
-                view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
+                client.isComplete(view, exceptForPeersSilentFor: scheduler.timeout)
+                && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
             guard scheduler.deliverResultIfReady(of: .state, isKnown: isKnown, at: now) != nil
             else {
@@ -326,7 +368,8 @@ final class ClusterWebsite {
         var view = round.query.makeClusterView(
             of: client.configuration, at: now, notOlderThan: scheduler.timeout)
         view.localPeers = localPeers
-        guard view.isComplete || now >= round.deadline else { return nil }
+        let isComplete = client.isComplete(view, exceptForPeersSilentFor: scheduler.timeout)
+        guard isComplete || now >= round.deadline else { return nil }
         scheduler.markResultDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
         if handler.answerStateRequests(view: view, requestTimes: requestTime, at: now) {

@@ -5,7 +5,7 @@ internal import RaftClient
 ///
 /// All HTTP clients share one query of each kind, and its result is reused while it is fresh. So
 /// the load on the peers does not grow with the number of clients, and there is none without
-/// clients. While a client watches the event stream, the state query repeats continuously.
+/// clients, except on a silent peer. While a client watches the event stream, the state query repeats continuously.
 struct QueryScheduler {
     /// What a query asks the peers for.
     enum QueryKind: Int, CaseIterable {
@@ -17,6 +17,8 @@ struct QueryScheduler {
         case metrics
         /// The leader changes that the peers remember.
         case history
+        /// Any sign of life from the silent peers, for which the other queries then need not wait.
+        case silentPeers
     }
 
     /// A query that is in progress, or that is kept so that its result can be reused.
@@ -108,7 +110,8 @@ struct QueryScheduler {
         -> PeerQuery?
     {
         guard let round = queriesByKind[kind] else { return nil }
-        let isReady = isKnown || round.query.isFinished || now >= round.deadline
+        let isReady =
+            isKnown || round.hasDeliveredResult || round.query.isFinished || now >= round.deadline
         guard isReady else { return nil }
         let isStale =
             round.hasDeliveredResult && !round.isRepeated

@@ -32,8 +32,9 @@ extension Command {
                   /events   the same whenever it changes, as Server-Sent Events
 
                 This machine's peer is the one that has an address of this machine, unless you give
-                an ID with --here. All clients share the same queries to the peers, and without
-                clients the server sends none.
+                an ID with --here. All clients share the same queries to the peers. A silent peer
+                delays only the first answer, because the server then keeps asking it, until two
+                minutes after the last client. Otherwise it sends no queries without clients.
 
                 With --all, / lists the services, and /metrics and /state cover all of them. Each
                 cluster has /leader/NAME, /health/NAME and /ready/NAME, and you find all the paths

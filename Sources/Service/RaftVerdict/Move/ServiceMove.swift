@@ -143,10 +143,12 @@ package struct ServiceMove: Sendable {
     /// Creates a move.
     ///
     /// `alreadyDrained` has the peers that the same command has just drained by itself, and `pauses`
-    /// has what that command has seen before this move.
+    /// has what that command has seen before this move. The wait for a target that does not answer
+    /// counts from `targetSilentSince`, if the command has been asking it since then.
     package init(
         _ goal: Goal, _ timeouts: Timeouts, monitoringFor monitoringTime: Duration? = nil,
-        alreadyDrained: [NodeID] = [], pauses: PauseTracker = PauseTracker(), at now: Instant
+        alreadyDrained: [NodeID] = [], pauses: PauseTracker = PauseTracker(),
+        targetSilentSince: Instant? = nil, at now: Instant
     ) {
         self.monitoringTime = monitoringTime
         self.goal = goal
@@ -156,7 +158,7 @@ package struct ServiceMove: Sendable {
         ownDrains = alreadyDrained
         previousStepTime = now
         lastAgreement = now
-        lastContact = now
+        lastContact = targetSilentSince ?? now
         phaseStart = now
         handOverDeadline = ServiceDeadline(timeouts.handOver, from: now, extendedWhile: [])
         proofDeadline = ProofDeadline(timeouts, from: now)
