@@ -231,6 +231,12 @@ struct CommandTests {
             let second = try #require(try lines(2).last)
             #expect(second.contains(" peer 2 leads term 5"), "\(second)")
             #expect(second > after, "\(second)")
+            peers.change {
+                $0.leader = 1
+                $0.term = 6
+            }
+            #expect(try lines(3).count == 3)
+            #expect(peers.queries(receivedBy: 1).contains(.leaderChanges(after: 1)))
         }
     }
 

@@ -45,6 +45,9 @@ struct ClusterWatch {
     /// The timestamp of the most recently printed change.
     private var lastChangeTime: EventTime?
 
+    /// For each former leader, the number of the last leader change that it has reported.
+    private var lastChangeNumbers: [NodeID: UInt64] = [:]
+
     init(_ context: CommandContext) throws {
         self.context = context
         client = try context.makeClient()
@@ -77,19 +80,29 @@ struct ClusterWatch {
     /// that was only unreachable for a while reappears without a new election. Its election time is
     /// then older than the last printed change, so the current time is used instead.
     private mutating func timestamp(for change: LeaderChangeNotice) throws -> String {
-        var electionTime: EventTime?
-        if let leader = change.leader, let index = client.index(of: leader) {
-            let targets = try client.fetchReplies(
-                to: .leaderChanges(after: 0), ofPeersAt: [index], until: .now + context.timeout)
-            electionTime =
-                client.configuration.timeline(of: targets)?.tenures
-                .last { $0.leadership.leader == leader && $0.leadership.term == change.term }?.since
-        }
+        let electionTime = try change.leader.flatMap { try fetchElectionTime(of: $0, change.term) }
         let now = Instant.now
         var time = electionTime ?? EventTime(now)
         if let lastChangeTime, time <= lastChangeTime { time = EventTime(now) }
         lastChangeTime = time
         return HistoryClock().timestamp(of: time)
+    }
+
+    /// Asks a leader when it was elected, without fetching its whole history again.
+    private mutating func fetchElectionTime(of leader: NodeID, _ term: Term?) throws -> EventTime? {
+        guard let index = client.index(of: leader) else { return nil }
+        let known = lastChangeNumbers.removeValue(forKey: leader) ?? 0
+        let targets = try client.fetchReplies(
+            to: .leaderChanges(after: known), ofPeersAt: [index], until: .now + context.timeout)
+        guard case .leaderChanges(let page)? = targets[index].replies.last?.reply else {
+            return nil
+        }
+        let tenure = client.configuration.timeline(of: targets)?.tenures
+            .last { $0.leadership.leader == leader && $0.leadership.term == term }
+        // After a restart, a peer numbers its changes from 1 again.
+        if tenure == nil, known > 0 { return try fetchElectionTime(of: leader, term) }
+        lastChangeNumbers[leader] = page.changes.last?.number
+        return tenure?.since
     }
 
     /// Prints a leader change if there is one, and redraws the table of peers if the output is a
