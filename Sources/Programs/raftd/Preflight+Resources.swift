@@ -40,11 +40,7 @@ extension Preflight {
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
             }
             guard network.has(floating), !network.hasWithLifetime(floating) else { continue }
-            report.add(
-                .doubtful,
-                "this machine has \(floating.host) already, and raftd takes it over; on every "
-                    + "machine, stop keepalived or whatever adds it, and remove it from the "
-                    + "network's configuration")
+            report.add(.doubtful, floating.takeoverWarning)
         }
     }
 

@@ -20,9 +20,7 @@ from dataclasses import dataclass, replace
 
 from keepalived_steps import (
     ACTIVE_ACTIVE,
-    HAND_OVER_TO_KEEPALIVED,
     HAND_OVER_TO_RAFT,
-    RECOVERY,
     TWO_SERVERS,
     UNIT,
     VMAC,
@@ -144,8 +142,8 @@ class FailingSteps(unittest.TestCase):
 
 # For each direction, the setups that between them use every version of every step.
 SETUPS = {
-    SWITCH: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,), (VMAC,), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE, VMAC)],
-    WAY_BACK: [(), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE), (ACTIVE_ACTIVE, RECOVERY)],
+    SWITCH: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE, VMAC)],
+    WAY_BACK: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,)],
 }
 
 # The stand-ins cannot shrink a cluster, so their way back begins after that step. The last step is for a machine that
@@ -229,17 +227,6 @@ class KeepalivedSteps(unittest.TestCase):
                     self.assertEqual(machines.paste(passage.text).status, 0)
                     self.assertEqual(differences(passage.after, machines.state()), [])
 
-    def test_exactly_one_program_runs_on_db1_after_init_or_leave_has_failed(self):
-        for passage in all_passages():
-            if passage.step not in (HAND_OVER_TO_RAFT, HAND_OVER_TO_KEEPALIVED):
-                continue
-            calls = [call for call in passage.outcome.calls if call.startswith("raftctl ")]
-            self.assertTrue(calls, passage.name)
-            for call, is_late in itertools.product(calls, (False, True)):
-                with self.subTest(passage.name, failing=call, is_late=is_late), Machines(passage.before) as machines:
-                    machines.paste(passage.text, call, is_late=is_late)
-                    self.assertEqual(len(programs_on("db1", machines.state())), 1)
-
     def test_the_reader_can_go_back_to_keepalived_after_a_failed_init(self):
         [command] = re.findall(r"go\s+back\s+with\s+`(.*?)`", steps(SWITCH)[2])
         for passage in all_passages():
@@ -257,24 +244,26 @@ class KeepalivedSteps(unittest.TestCase):
                 outcome = machines.paste(passage.text)
                 self.assertEqual(differences(passage.before | fault, machines.state()), [])
                 self.assertEqual(outcome.status, 1)
-                self.assertIn("Repeat step 2.", outcome.output)
 
-    def test_keepalived_goes_on_serving_if_the_cluster_exists_but_is_stopped(self):
+    def test_keepalived_goes_on_serving_both_addresses_if_the_first_cluster_exists_but_is_stopped(self):
+        files = files_with_keepalived([ACTIVE_ACTIVE]) | {"db1/etc/raft/web.json": "settings\n"}
+        with Machines(files) as machines:
+            machines.paste(step(SWITCH, 2))
+            self.assertEqual(machines.paste(step(*HAND_OVER_TO_RAFT, [ACTIVE_ACTIVE])).status, 1)
+            self.assertEqual(programs_on("db1", machines.state()), ["keepalived"])
+
+    def test_a_failed_repetition_of_the_hand_over_removes_no_cluster(self):
         for passage in passages_of(HAND_OVER_TO_RAFT):
-            files = passage.before | {"db1/etc/raft/web.json": "settings\n"}
-            with self.subTest(passage.name), Machines(files) as machines:
-                self.assertEqual(machines.paste(passage.text).status, 1)
-                self.assertEqual(differences(files, machines.state()), [])
+            for call in (call for call in passage.outcome.calls if call.endswith("--from-keepalived")):
+                with self.subTest(passage.name, failing=call), Machines(passage.after) as machines:
+                    self.assertEqual(machines.paste(passage.text, call).status, 1)
+                    self.assertEqual(differences(passage.after, machines.state()), [])
 
-    def test_raft_goes_on_serving_until_a_broken_keepalived_is_repaired(self):
-        faults = ({"db1/keepalived-is-removed": ""}, {"db1/keepalived-is-in-fault": ""},
-                  {"db1/etc/keepalived/keepalived.conf": "10.0.1.97/24\n"})
-        for passage, fault in itertools.product(passages_of(HAND_OVER_TO_KEEPALIVED), faults):
-            with self.subTest(passage.name, fault=fault), Machines(passage.before | fault) as machines:
-                outcome = machines.paste(passage.text)
-                self.assertEqual(differences(passage.before | fault, machines.state()), [])
-                self.assertEqual(outcome.status, 1)
-                self.assertIn("raft stays", outcome.output)
+    def test_no_spare_starts_while_db1_has_a_second_cluster_even_if_its_peer_is_stopped(self):
+        with Machines(files_with_raft([ACTIVE_ACTIVE])) as machines:
+            machines.paste(step(WAY_BACK, 3) + step(WAY_BACK, 4) + "systemctl stop raftd@web2\n")
+            self.assertEqual(machines.paste(step(WAY_BACK, 5)).status, 1)
+            self.assertEqual(programs_on("db2", machines.state()), [])
 
     def test_a_spare_without_a_keepalived_process_is_not_announced(self):
         for passage in passages_of((WAY_BACK, 5)):
@@ -287,7 +276,7 @@ class KeepalivedSteps(unittest.TestCase):
             files = files_with_raft([ACTIVE_ACTIVE]) | {f"db1/one-of-several.{cluster}": ""}
             with self.subTest(cluster), Machines(files) as machines:
                 for number in 4, 5:
-                    self.assertEqual(machines.paste(step(WAY_BACK, number)).status, 1)
+                    self.assertEqual(machines.paste(step(WAY_BACK, number, [ACTIVE_ACTIVE])).status, 1)
                 self.assertEqual(differences(files, machines.state()), [])
 
     def test_a_machine_that_is_down_holds_up_no_other_and_can_be_cleared_later(self):

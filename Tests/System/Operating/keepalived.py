@@ -3,8 +3,10 @@
 
 usage: keepalived.py BIN [ROUNDS]    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
 
-It goes there and back three times: with one address, with a unit that listens only at that address, and with two
-addresses and `use_vmac` on two servers. failing_steps.py tries every version of every step on stand-ins.
+It goes there and back four times: with one address, with a unit that listens only at that address, with two
+addresses and `use_vmac` on two servers, and with `use_vmac` and a recovery. `init --from-keepalived` and
+`leave --to-keepalived` meet failures, hang-ups and interruptions on the way. failing_steps.py tries the shell around
+them, in every version, on stand-ins.
 
 With ROUNDS, it also measures under both programs how long a client waits after the holder's HAProxy has stopped.
 The machines use the keepalived, haproxy and curl of this one. Skipped, with a message, if they cannot be made.
@@ -12,7 +14,9 @@ The machines use the keepalived, haproxy and curl of this one. Skipped, with a m
 
 import json
 import random
+import re
 import socketserver
+import subprocess
 import sys
 import threading
 import time
@@ -35,6 +39,10 @@ from systemd import check, wait
 
 MAIL = "Get a mail"
 SECOND_ADDRESS = "10.0.1.98"
+CONFIGURATION = "/srv/keepalived.conf"
+PACKAGE_FILES = "/usr/sbin/keepalived /lib/systemd/system/keepalived.service"
+HAPROXY_GATE = "/etc/systemd/system/haproxy.service.d/raft-web.conf"
+CTRL_C = "\x03"
 TWO_ADDRESSES = TWO_SERVERS, ACTIVE_ACTIVE, VMAC
 
 HAPROXY = """\
@@ -59,6 +67,8 @@ vrrp_instance web{router} {{
 
 TRACKING = "track_script {\n haproxy\n }"
 STARTING = 'notify_master "/usr/bin/systemctl restart haproxy" root'
+
+OCCUPY_PORT = "import socket, sys; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('', 7002)); sys.stdin.read()"
 
 
 class MailSession(socketserver.StreamRequestHandler):
@@ -87,7 +97,7 @@ class Replacement(Start):
         script = Manual(lambda _, title: title == SWITCH).block(SWITCH, "", "vrrp_script")
         for host in self.hosts:
             host.write("/etc/haproxy/haproxy.cfg", HAPROXY.format(name=host.name, address=listening_at))
-            host.write("/etc/keepalived/keepalived.conf", script + "".join(
+            host.write(CONFIGURATION, script + "".join(
                 INSTANCE.format(router=50 + number, address=address, options=options,
                                 priority=200 if host.number == number else 150 - host.number)
                 for number, address in enumerate(addresses, 1)))
@@ -100,12 +110,25 @@ class Replacement(Start):
             said += self.run_printed_commands(printed) if (section, number) == (WAY_BACK, 2) else printed
         return said
 
-    def hang_up_during(self, block, is_due):
-        """Ends db1's connection in the middle of a hand-over, and returns what runs there when the block has ended."""
+    def interrupt(self, block, is_due, key=""):
+        """Ends db1's connection in the middle of a hand-over, or presses a key, and waits for the hand-over's end."""
         first = self.hosts[0]
-        first.hang_up_during(block, is_due)
-        wait(lambda: not running(first, "handover"), "the block ends", 90)
-        return running(first, "keepalived", "raftd@web", "raftd@web2")
+        first.hang_up_during(block, is_due, key)
+        # Between two commands, only their subshell runs. The one bash that remains is the first terminal's.
+        wait(lambda: first.enter("pgrep", "-cx", "raftctl|bash").stdout == "1\n", "the block ends", 90)
+
+    def fails(self, block, words, program):
+        """Types a block that has to fail with these words, and to leave one program serving."""
+        said = self.hosts[0].type(block, status=1)
+        check(words in said, said)
+        self.is_served_by(program)
+
+    def is_served_by(self, *units):
+        """Checks that only these units run on db1 and would start at its boot, and that db1 alone serves."""
+        first, both = self.hosts[0], ("keepalived", "raftd@web", "raftd@web2")
+        enabled = [unit for unit in both if first.enter("systemctl", "is-enabled", unit).returncode == 0]
+        check(running(first, *both) == enabled == list(units), f"{running(first, *both)} run, {enabled} are enabled")
+        check(self.settles() is first, "db1 serves")
 
     def holders(self, address):
         return [host.name for host in self.hosts if f"-- {address}\n" in read(f"/proc/{host.init}/net/fib_trie")]
@@ -169,34 +192,43 @@ def run_keepalived(site):
     provide_ssh(site.hosts)
     site.configure(TRACKING)
     for host in site.hosts:
+        host.type(f"ln -sf {CONFIGURATION} /etc/keepalived/keepalived.conf")
         host.type("systemctl enable --now haproxy keepalived && dpkg -i raft.deb")
     site.client = Client(ADDRESS)
     return site.measure()
 
 
-def the_hand_over_refuses_while_keepalived_runs_elsewhere(site):
+def invocation(host, unit):
+    """Returns an id that changes whenever the unit starts or stops."""
+    return host.type(f"systemctl show --value -p InvocationID -p ActiveState {unit}")
+
+
+def nothing_changes_while_keepalived_may_run_elsewhere(site):
     first = site.hosts[0]
     wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
-    said = first.type(step(*HAND_OVER_TO_RAFT), status=1)
-    check("Repeat step 2." in said and running(first, "keepalived", "raftd@web") == ["keepalived"], said)
+    site.fails(step(*HAND_OVER_TO_RAFT), "", "keepalived")
+    for number in 1, 2, 3, 5:
+        site.fails(f"(ssh() {{ echo denied >&2; false; }}\n{step(SWITCH, number)})", "denied", "keepalived")
 
 
-def keepalived_outlasts_a_refused_check(site):
-    first = site.hosts[0]
+def keepalived_outlasts_a_dry_run_and_a_refused_check(site):
+    first, block = site.hosts[0], step(*HAND_OVER_TO_RAFT)
     said = site.follow(SWITCH, (1, 2))
     check("Ready." in said and "Stopped." in said, said)
-    said = first.type(step(*HAND_OVER_TO_RAFT).replace("curl -fsS localhost", "false"), status=1)
-    check("the new health check fails" in said, said)
-    first.type("systemctl is-active keepalived")
-    check(site.settles() is first, "db1 still serves")
+    before = invocation(first, "keepalived")
+    said = first.type(f"{block.rstrip()} --dry-run")
+    check("Would disable keepalived.service" in said and "warning" not in said, said)
+    site.fails(block.replace("curl -fsS localhost", "false"), "the new health check fails", "keepalived")
+    check(invocation(first, "keepalived") == before, "keepalived has run all the time")
 
 
 def type_the_recipe(site):
     first = site.hosts[0]
     site.watch.hosts = list(site.hosts)
     begin = site.client.answers[-1][0]
-    said = site.follow(SWITCH, (3, 3, 5))
-    check("--check-on all" in said and said.count("raft has taken over.") == 2 and "web is ready" in said, said)
+    said = site.follow(SWITCH, (3, 5, 3))
+    check("--check-on all" in said and said.count("raft has taken over") == 2 and "web is ready" in said, said)
+    site.fails(step(*HAND_OVER_TO_RAFT).replace(ADDRESS, SECOND_ADDRESS), "has the cluster web already", "raftd@web")
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
     first.type("raftctl --timeout 30s check")
@@ -238,30 +270,71 @@ def the_address_passes_over_a_dead_spare(site):
     check(not site.watch.doubles, f"on two machines at once: {site.watch.doubles}")
 
 
-def raft_outlasts_a_broken_keepalived(site):
+def the_way_back_changes_nothing_before_the_cluster_has_shrunk(site):
     first = site.hosts[0]
     site.start_haproxy()
     wait(lambda: "health check fails" not in site.cron_output(), "all checks pass again", 30)
-    said = first.type(step(*HAND_OVER_TO_KEEPALIVED), status=1)
-    check("one of several members" in said and running(first, "keepalived", "raftd@web") == ["raftd@web"], said)
-    said = site.follow(WAY_BACK, (2, 3, 3))
-    check(said.count("db3 has left.") == 2, said)
+    said = "".join(first.type(f"! {{ {step(WAY_BACK, number)}}}") for number in (3, 4, 5))
+    check(said.count("one of several members") == 3, said)
+    check(all(running(host, "keepalived", "raftd@web") == ["raftd@web"] for host in site.hosts), "only raftd runs")
+
+
+def shrink_the_cluster_while_db3_is_down(site):
+    first, _, third = site.hosts
+    third.cut_power()
+    first.type("raftctl wait --timeout 30s")
+    commands = re.findall(r"^  (\S.*)$", first.type(step(WAY_BACK, 2)).partition("Next, run:")[2], re.MULTILINE)
+    said = first.type("\n".join([*commands, step(WAY_BACK, 2)]))
+    check("Nothing differs." in said, said)
+    said = first.type(step(WAY_BACK, 3), status=1)
+    check("db2 has left." in said and "db3 has left." not in said, said)
+
+
+def raft_outlasts_a_broken_keepalived(site):
+    first, block = site.hosts[0], step(*HAND_OVER_TO_KEEPALIVED)
+    working, before = first.read(CONFIGURATION), invocation(first, "raftd@web")
     # With an empty file, systemd skips keepalived's unit and reports no error.
-    first.type("mv /etc/keepalived/keepalived.conf /etc/keepalived/web.conf && touch /etc/keepalived/keepalived.conf")
-    said = first.type(step(*HAND_OVER_TO_KEEPALIVED), status=1)
-    check("raft stays" in said and running(first, "keepalived", "raftd@web") == ["raftd@web"], said)
-    check(site.settles() is first, "db1 still serves")
-    first.type("mv /etc/keepalived/web.conf /etc/keepalived/keepalived.conf")
+    first.write(CONFIGURATION, "")
+    site.fails(block, "keepalived does not run", "raftd@web")
+    first.write(CONFIGURATION, working.replace(ADDRESS, "10.0.1.77") + f"# formerly {ADDRESS}\n")
+    site.fails(block, f"no instance of keepalived has {ADDRESS}", "raftd@web")
+    first.write(CONFIGURATION, working.replace("interface eth0", "interface eth7"))
+    site.fails(block, "raft serves as before", "raftd@web")
+    first.write(CONFIGURATION, working)
+    first.type(f"for f in {PACKAGE_FILES}; do mv $f $f.gone; done; systemctl daemon-reload")
+    site.fails(block, "install keepalived", "raftd@web")
+    first.type(f"for f in {PACKAGE_FILES}; do mv $f.gone $f; done; systemctl daemon-reload")
+    # This keepalived stays in its FAULT state.
+    first.write(CONFIGURATION, working.replace("curl -fsS localhost", "false"))
+    first.type("rm /tmp/keepalived.data")
+    site.interrupt(block, lambda: "State = FAULT" in first.read("/tmp/keepalived.data"), CTRL_C)
+    site.is_served_by("raftd@web")
+    first.write(CONFIGURATION, working)
+    check("Would enable keepalived.service" in first.type(f"{block.rstrip()} --dry-run"), "the dry run has the plan")
+    check(invocation(first, "raftd@web") == before, "raftd has run all the time")
 
 
 def go_back_to_keepalived(site):
     first = site.hosts[0]
     # keepalived makes no promise that an address is never on two machines.
     site.watch.exclusive = ()
-    said = site.follow(WAY_BACK, (4, 4, 5))
-    check(said.count("keepalived has taken over.") == 2, said)
-    check("keepalived runs on db2." in said and "keepalived runs on db3." in said, said)
-    wait(lambda: site.settles() is first, "keepalived has the address on db1", 60)
+    begin = site.client.answers[-1][0]
+    said = site.follow(WAY_BACK, (4, 4))
+    check(said.count("keepalived has taken over") == 2, said)
+    site.fails(step(*HAND_OVER_TO_KEEPALIVED).replace("web", "typo"), "has no cluster typo", "keepalived")
+    gap = site.client.gap(begin, site.client.hears(bool, "a machine answers"))
+    check("keepalived runs on db2." in first.type(step(WAY_BACK, 5), status=1), "db2 is a spare")
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def clear_the_machine_that_was_down(site):
+    third = site.hosts[2]
+    third.switch_on()
+    third.boot()
+    said = third.type(step(WAY_BACK, 6) * 2) + site.follow(WAY_BACK, [5])
+    check(said.count("This machine has left.") == 2 and "keepalived runs on db3." in said, said)
+    check(running(third, "keepalived", "raftd@web") == ["keepalived"], "db3 is a spare")
+    site.is_served_by("keepalived")
 
 
 def a_failed_switch_to_a_unit_leaves_the_server_running(site):
@@ -269,34 +342,49 @@ def a_failed_switch_to_a_unit_leaves_the_server_running(site):
     first = site.hosts[0]
     site.follow(SWITCH, [2])
     site.configure("", listening_at=ADDRESS)
-    first.type("systemctl restart haproxy")
-    block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("'curl -fsS localhost'", "false --untried-check --check-grace 1s")
-    said = first.type(block, status=1)
-    check("undoing init" in said and running(first, "haproxy", "raftd@web") == ["haproxy"], said)
-    check(site.settles() is first, "db1 serves")
+    first.type("systemctl reload keepalived && systemctl restart haproxy")
+    block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS)
+    site.interrupt(block, lambda: running(first, "raftd@web"), CTRL_C)
+    check(running(first, "haproxy"), "HAProxy runs again")
+    site.is_served_by("keepalived")
 
 
-def the_switch_to_a_unit_outlives_its_connection(site):
+def the_repeated_switch_to_a_unit_outlives_its_connection(site):
     first = site.hosts[0]
     site.configure(STARTING, listening_at=ADDRESS)
-    block = step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS)
-    programs = site.hang_up_during(block, lambda: first.read("/etc/raft/web.setup"))
-    check(programs == ["raftd@web"], f"db1 runs {programs}")
-    site.follow(SWITCH, [5], [UNIT])
-    check(site.settles() is first, "db1 serves")
+    site.interrupt(step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS),
+                   lambda: first.read("/etc/raft/web.setup"))
+    site.is_served_by("raftd@web")
 
 
-def keepalived_returns_although_leave_cannot_start_the_unit(site):
+def raft_returns_if_keepalived_fails_after_raft_has_let_go(site):
     first = site.hosts[0]
-    # keepalived often brings the address back before `leave` starts HAProxy. With this drop-in, `leave` always fails.
-    drop_in = "/etc/systemd/system/haproxy.service.d/late.conf"
-    condition = "systemctl is-active raftd@web || systemctl is-enabled keepalived"
-    first.write(drop_in, f"[Service]\nExecStartPre=sh -c '{condition}'\n")
+    drop_in = "/etc/systemd/system/raftd@web.service.d/fault.conf"
+    first.write(drop_in, "[Service]\nExecStopPost=+systemctl stop keepalived\n")
     first.type("systemctl daemon-reload")
-    said = site.follow(WAY_BACK, (2, 3, 4), [UNIT])
+    site.fails(step(*HAND_OVER_TO_KEEPALIVED), "raft serves as before", "raftd@web")
+    check(first.read(HAPROXY_GATE), "HAProxy has its gate again")
     first.type(f"rm {drop_in} && systemctl daemon-reload")
-    check("web is removed, but" in said and "keepalived has taken over." in said, said)
-    check(site.settles() is first and not running(first, "raftd@web"), "keepalived serves on db1")
+
+
+def raft_returns_although_a_killed_way_back_has_removed_the_gate(site):
+    first = site.hosts[0]
+    working = first.read(CONFIGURATION)
+    first.write(CONFIGURATION, "")
+    first.type(f"systemctl stop raftd@web && rm {HAPROXY_GATE} && systemctl daemon-reload")
+    site.fails(step(*HAND_OVER_TO_KEEPALIVED), "raft serves as before", "raftd@web")
+    first.write(CONFIGURATION, working)
+
+
+def a_killed_way_back_from_a_unit_can_be_repeated(site):
+    first = site.hosts[0]
+    first.type(f"{step(*HAND_OVER_TO_KEEPALIVED).rstrip()} >/dev/null 2>&1 &")
+    wait(lambda: not running(first, "raftd@web"), "the peer stops", 60)
+    first.type("kill -KILL $!; wait")
+    said = site.follow(WAY_BACK, [4])
+    check("keepalived has taken over" in said, said)
+    first.type("systemctl is-enabled haproxy")
+    site.is_served_by("keepalived")
 
 
 def a_failed_second_init_gives_both_addresses_back(site):
@@ -305,22 +393,25 @@ def a_failed_second_init_gives_both_addresses_back(site):
     for host in first, second:
         host.type("systemctl reset-failed; systemctl restart haproxy keepalived")
     site.follow(SWITCH, [2], TWO_ADDRESSES)
-    before, _, after = step(*HAND_OVER_TO_RAFT, TWO_ADDRESSES).rpartition("curl -fsS localhost")
-    programs = site.hang_up_during(f"{before}false{after}", lambda: first.read("/etc/raft/web.setup"))
-    check(programs == ["keepalived"], f"db1 runs {programs}")
+    # The second init meets a keepalived that is no longer running, and a port that is not closed on db3.
+    listener = subprocess.Popen(site.hosts[2].entering("python3", "-c", OCCUPY_PORT), stdin=subprocess.PIPE)
+    site.interrupt(step(*HAND_OVER_TO_RAFT, TWO_ADDRESSES), lambda: first.read("/etc/raft/web.setup"))
+    listener.communicate()
+    site.is_served_by("keepalived")
     wait(lambda: site.holders(ADDRESS) == site.holders(SECOND_ADDRESS) == ["db1"], "db1 has both addresses", 60)
 
 
 def switch_two_addresses_with_a_witness(site):
     said = site.follow(SWITCH, (3, 4, 5), TWO_ADDRESSES)
     check(said.count("Added: --witness db3") == 2 and "web is ready" in said and "web2 is ready" in said, said)
+    check(said.count(f"keepalived also held {SECOND_ADDRESS}") == 1, said)
+    site.is_served_by("raftd@web", "raftd@web2")
 
 
 def the_way_back_from_two_clusters_outlives_its_connection(site):
     site.follow(WAY_BACK, (2, 3), TWO_ADDRESSES)
-    programs = site.hang_up_during(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES),
-                                   lambda: running(site.hosts[0], "keepalived"))
-    check(programs == ["keepalived"], f"db1 runs {programs}")
+    site.interrupt(step(*HAND_OVER_TO_KEEPALIVED, TWO_ADDRESSES), lambda: running(site.hosts[0], "keepalived"))
+    site.is_served_by("keepalived")
     left = site.hosts[0].type("ls /etc/raft")
     check("web" not in left, f"db1 still has {left}")
     site.follow(WAY_BACK, [5], TWO_ADDRESSES)
@@ -330,12 +421,36 @@ def the_way_back_from_two_clusters_outlives_its_connection(site):
     site.client.hears(lambda name: name == "db1", "db1 answers the client")
 
 
-STEPS = [run_keepalived, the_hand_over_refuses_while_keepalived_runs_elsewhere, keepalived_outlasts_a_refused_check,
-         type_the_recipe, run_raftd, add_the_mail_hook, the_address_passes_over_a_dead_spare,
-         raft_outlasts_a_broken_keepalived, go_back_to_keepalived,
-         a_failed_switch_to_a_unit_leaves_the_server_running, the_switch_to_a_unit_outlives_its_connection,
-         keepalived_returns_although_leave_cannot_start_the_unit, a_failed_second_init_gives_both_addresses_back,
-         switch_two_addresses_with_a_witness, the_way_back_from_two_clusters_outlives_its_connection]
+def the_switch_with_a_virtual_mac_outlives_its_connection(site):
+    first = site.hosts[0]
+    site.follow(SWITCH, [2], [TWO_SERVERS])
+    site.configure(f"use_vmac\n{TRACKING}")
+    first.type("systemctl reset-failed; systemctl restart keepalived")
+    site.interrupt(step(*HAND_OVER_TO_RAFT), lambda: not running(first, "keepalived"))
+    site.is_served_by("raftd@web")
+    site.follow(SWITCH, [5])
+
+
+def the_way_back_after_a_recovery_needs_force(site):
+    first, block = site.hosts[0], step(*HAND_OVER_TO_KEEPALIVED)
+    for host in site.hosts[1:]:
+        host.cut_power()
+    first.type("raftctl update web db1 && raftctl recover --gone db2,db3 && raftctl wait --ready")
+    site.fails(block, "--force", "raftd@web")
+    first.type(f"{block.rstrip()} --force")
+    site.is_served_by("keepalived")
+
+
+STEPS = [run_keepalived, nothing_changes_while_keepalived_may_run_elsewhere,
+         keepalived_outlasts_a_dry_run_and_a_refused_check, type_the_recipe, run_raftd, add_the_mail_hook,
+         the_address_passes_over_a_dead_spare, the_way_back_changes_nothing_before_the_cluster_has_shrunk,
+         shrink_the_cluster_while_db3_is_down, raft_outlasts_a_broken_keepalived, go_back_to_keepalived,
+         clear_the_machine_that_was_down, a_failed_switch_to_a_unit_leaves_the_server_running,
+         the_repeated_switch_to_a_unit_outlives_its_connection, raft_returns_if_keepalived_fails_after_raft_has_let_go,
+         raft_returns_although_a_killed_way_back_has_removed_the_gate, a_killed_way_back_from_a_unit_can_be_repeated,
+         a_failed_second_init_gives_both_addresses_back, switch_two_addresses_with_a_witness,
+         the_way_back_from_two_clusters_outlives_its_connection, the_switch_with_a_virtual_mac_outlives_its_connection,
+         the_way_back_after_a_recovery_needs_force]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Replacement, STEPS))

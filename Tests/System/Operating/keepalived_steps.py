@@ -5,10 +5,7 @@ import re
 
 from risky_blocks import SWITCH, WAY_BACK, samples, sections
 
-PAGES = "Keepalived.md", "KeepalivedSetups.md"
-
-TWO_SERVERS, ACTIVE_ACTIVE, VMAC, UNIT, RECOVERY = FEATURES = (
-    "two servers", "active/active", "use_vmac", "--unit", "recovery")
+TWO_SERVERS, ACTIVE_ACTIVE, VMAC, UNIT = FEATURES = "two servers", "active/active", "use_vmac", "--unit"
 
 # The steps during which clients may have no service.
 HAND_OVER_TO_RAFT = SWITCH, 3
@@ -17,12 +14,9 @@ HAND_OVER_TO_KEEPALIVED = WAY_BACK, 4
 
 @functools.cache
 def steps(section):
-    """Returns the text of each step of a section under its number, with what the second page adds to that step."""
-    found = {}
-    for page in PAGES:
-        parts = re.split(r"^\*\*(\d+)\. ", sections(samples.MANUAL / page)[section], flags=re.MULTILINE)
-        for number, text in zip(map(int, parts[1::2]), parts[2::2], strict=True):
-            found[number] = found.get(number, "") + text
+    """Returns the text of each step of a section under its number."""
+    parts = re.split(r"^\*\*(\d+)\. ", sections(samples.MANUAL / "Keepalived.md")[section], flags=re.MULTILINE)
+    found = dict(zip(map(int, parts[1::2]), parts[2::2], strict=True))
     assert found, f"{section} has no numbered steps"
     return found
 
@@ -31,7 +25,7 @@ def versions(section, number):
     """Returns the blocks of a step, each under the features that its label in italics names."""
     found = {}
     for before, block in re.findall(r"(.*?)```sh\n(.*?)```", steps(section)[number], re.DOTALL):
-        label = "".join(re.findall(r"^\*((?:With|After) .*?)\*", before, re.MULTILINE | re.DOTALL))
+        label = "".join(re.findall(r"^\*(With .*?)\*", before, re.MULTILINE | re.DOTALL))
         features = tuple(feature for feature in FEATURES if feature in label)
         assert features not in found, f"{section}: step {number} has two versions for {features}"
         found[features] = block
@@ -39,10 +33,7 @@ def versions(section, number):
 
 
 def step(section, number, setup=()):
-    """Returns the version of a step that fits most features of a setup, or "" if the setup has nothing to type.
-
-    Of two that fit equally well, the later one counts. That is how `--unit` wins over `use_vmac`.
-    """
+    """Returns the version of a step that fits most features of a setup, or "" if the setup has nothing to type."""
     blocks = versions(section, number)
     fitting = sorted((features for features in blocks if set(features) <= set(setup)), key=len)
     return blocks[fitting[-1]] if fitting else ""

@@ -54,7 +54,6 @@ systemctl() {
     "enable --now "*) turn_on "units/$unit.enabled" "units/$unit.active" ;;
     "disable --now "*) turn_off "units/$unit.enabled" "units/$unit.active" ;;
     "start "*) turn_on "units/$unit.active" ;;
-    "restart keepalived") turn_on "units/$unit.active" ;;
     "restart "*) turn_on "units/$unit.active" "units/$unit.restarted" ;;
     "stop "*) turn_off "units/$unit.active" ;;
     "reload raftd@"*) if is_valid "${unit#*@}"; then start_peer "${unit#*@}"; else refuse "the file is refused"; fi ;;
@@ -72,13 +71,6 @@ is_any_active() {
 # The unit of a keepalived whose package was removed starts without an error, but has no process.
 runs_keepalived() { [ -e units/keepalived.active ] && [ ! -e keepalived-is-removed ]; }
 
-is_master() { runs_keepalived && [ ! -e keepalived-is-in-fault ]; }
-
-addresses() {
-    if is_master || [ -e units/raftd@web.active ]; then echo "inet 10.0.1.99/24"; fi
-    if is_master || [ -e units/raftd@web2.active ]; then echo "inet 10.0.1.98/24"; fi
-}
-
 # Reads a cluster's file into $settings, and fails if it is missing or has a typo.
 is_valid() { [ -e "etc/raft/$1.json" ] && read -r settings <"etc/raft/$1.json" && [ "$settings" != typo ]; }
 
@@ -90,7 +82,10 @@ start_peer() {
 }
 
 init() {
-    [ ! -e "etc/raft/$1.json" ] || refuse "this machine has the cluster already"
+    case $* in
+    *--from-keepalived) turn_off units/keepalived.enabled units/keepalived.active ;;
+    *) [ ! -e "etc/raft/$1.json" ] || refuse "this machine has the cluster already" ;;
+    esac
     if [ -e needs-early-stop ] && [ -e units/keepalived.active ]; then refuse "keepalived has the address"; fi
     settings=$*
     start_peer "$1"
@@ -106,12 +101,14 @@ join() {
 
 leave() {
     data=var/lib/raft/$1
-    [ -e "etc/raft/$1.json" ] || refuse "this machine has no such cluster"
+    case $* in *--to-keepalived*) ;; *) [ -e "etc/raft/$1.json" ] || refuse "this machine has no such cluster" ;; esac
     if [ "$2" = --undo ] && [ -e "one-of-several.$1" ] && [ -e "$data/log" ]; then
         refuse "this machine is one of several members"
     fi
-    case $* in *--force*) ;; *--undo*) [ ! -e recovered ] || refuse "add --force" ;; esac
-    case $* in *--dry-run) return 0 ;; esac
+    case $* in
+    *--dry-run) return 0 ;;
+    *--to-keepalived) turn_on units/keepalived.enabled units/keepalived.active ;;
+    esac
     turn_off "units/raftd@$1.enabled" "units/raftd@$1.active"
     [ "$2" = --undo ] || return 0
     turn_off "etc/raft/$1.json" "etc/raft/$1.key" "units/raftd@$1.settings" "one-of-several.$1"
@@ -144,12 +141,10 @@ case $call in
 "ssh "*) ssh "$@" ;;
 # These calls only ask a question, so their exit status is an answer and not a failure.
 "systemctl is-active "*) is_any_active "$@" ;;
-"systemctl show "* | "sleep "* | "raftctl --version") ;;
+"sleep "* | "raftctl --version") ;;
 "pidof keepalived") runs_keepalived ;;
-"journalctl "*) is_master && printf '(%s) Entering MASTER STATE\n' web1 web2 ;;
-"ip address") addresses ;;
-"raftctl --cluster web wait" | "raftctl --cluster web2 wait") [ -e "units/raftd@$2.active" ] ;;
-"raftctl update web" | "raftctl update web2") [ -e "etc/raft/$2.json" ] ;;
+"raftctl --cluster web wait") [ -e "units/raftd@$2.active" ] ;;
+"raftctl update web") [ -e "etc/raft/$2.json" ] ;;
 *)
     record_call
     case $call in

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 MACHINES = ("db1", "db2", "db3")
-PROGRAMS = ("cp", "dpkg", "find", "ip", "journalctl", "kubectl", "leases", "ls", "migrate", "mkdir", "mv", "pidof",
-            "raftctl", "raftd", "reboot", "rm", "sed", "sleep", "ssh", "systemctl", "systemd-run")
+PROGRAMS = ("cp", "dpkg", "find", "kubectl", "leases", "ls", "migrate", "mkdir", "mv", "pidof", "raftctl", "raftd",
+            "reboot", "rm", "sed", "sleep", "ssh", "systemctl", "systemd-run")
 REAL_PROGRAMS = ("cat", "cp", "find", "ls", "mkdir", "mv", "rm", "sed", "sleep")
-HARMLESS_PROGRAMS = ("grep", "seq", "sh", "sort", "wc")
+HARMLESS_PROGRAMS = ("grep", "sh")
 BASH = shutil.which("bash")
 
 # The reader's shell. It prints no status if the block closes it, or leaves `set -e` for the final `false`.

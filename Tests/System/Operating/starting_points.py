@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from keepalived_steps import RECOVERY, TWO_SERVERS, UNIT, VMAC, clusters
+from keepalived_steps import TWO_SERVERS, VMAC, clusters
 from stand_ins import MACHINES
 
 
@@ -52,17 +52,14 @@ def files_with_keepalived(setup):
     """Returns the state of the machines before the switch from keepalived."""
     files = running("db1", "keepalived") | running("db2", "keepalived")
     files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else running("db3", "keepalived")
-    files |= {"db1/units/haproxy.active": ""} if UNIT in setup else {}
-    return files | ({"db1/needs-early-stop": ""} if VMAC in setup or UNIT in setup else {})
+    return files | ({"db1/needs-early-stop": ""} if VMAC in setup else {})
 
 
 def files_with_raft(setup):
     """Returns the state of the machines on the way back to keepalived, when the clusters have shrunk to db1."""
     files = {path: text for name in MACHINES for cluster in clusters(setup)
              for path, text in member(name, cluster).items()}
-    files["db1/etc/keepalived/keepalived.conf"] = "10.0.1.99/24\n10.0.1.98/24\n"
-    files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else {}
-    return files | ({"db1/recovered": ""} if RECOVERY in setup else {})
+    return files | ({"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else {})
 
 
 def running(machine, unit):

@@ -78,8 +78,13 @@ extension Command {
                 It also refuses a unit that would leave a container running, a unit whose gate would
                 let another user become root, a second --check-command, and a check that finds raftd
                 itself, as pgrep -f does.
+
+                With --from-keepalived, init also stops and disables this machine's keepalived, and
+                succeeds only when it has seen the cluster hold the addresses. Stop keepalived on
+                the other machines first. After a failure, keepalived serves as before. With this
+                option, init finishes even if its terminal hangs up, and succeeds if you repeat it.
                 """,
-            flags: ClusterFileEditor.flags + [.force, .untriedCheck, .dryRun]
+            flags: ClusterFileEditor.flags + [.fromKeepalived, .force, .untriedCheck, .dryRun]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             trailingArguments: .init(
@@ -88,9 +93,13 @@ extension Command {
             examples: [
                 "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost'",
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
+                "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --from-keepalived",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
-    ) { context in
+    ) { baseContext in
+        var context = baseContext
+        let isFromKeepalived = context.arguments.has(.fromKeepalived)
+        if isFromKeepalived { context.console.outliveTerminal() }
         let request = try InitRequest(context.arguments)
         let installation = try Installation(request.name, for: "init", isDryRun: context.isDryRun)
         let interruptions = try InterruptionMonitor()
@@ -108,23 +117,31 @@ extension Command {
                 return try context.reportDryRun(undo, installation.paths)
             }
         }
+        if isFromKeepalived {
+            try executor.keepalived.confirmCanBeRetired()
+            if executor.hasCompleted(request) { return try executor.retireKeepalived(for: request) }
+        }
         if let blocker = installation.installedState.reasonToRefuseInit {
             throw CommandError(blocker)
         }
         let setup = try request.makeValidatedSetup(on: installation)
         let id = setup.id
+        let addresses = setup.service.options.addresses
         try setup.rejectUnsupportedUnits()
         try setup.rejectCheckThatFindsPeer(installation.paths)
-        try setup.checkThatNoName(resolvesTo: setup.service.options.addresses)
+        try setup.checkThatNoName(resolvesTo: addresses)
         try setup.checkThatNoNameIsMulticast()
-        if let taken = setup.service.options.addresses.first(where: LocalNetwork().hasWithLifetime)
-        {
+        if let taken = addresses.first(where: LocalNetwork().hasWithLifetime) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
         executor.reservation = try setup.reservePortAndProbeOtherMachines(
             isForced: context.arguments.has(.force))
-        for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
+        if isFromKeepalived { try executor.keepalived.confirmHoldsAny(of: addresses) }
+        let expected = isFromKeepalived ? addresses.map(\.takeoverWarning) : []
+        for warning in setup.warnings where !expected.contains(warning) {
+            context.console.printNotice("warning: \(warning)")
+        }
         var trial = try installation.gatherTrialInputs(for: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
@@ -147,7 +164,12 @@ extension Command {
                     ifTooEarly: setup.service.adviceAfterFailedCheck(cluster: request.name))
             }
         }
-        let facts = try installation.readMachineFacts(for: setup)
+        var facts = try installation.readMachineFacts(for: setup)
+        if isFromKeepalived { facts.keepalived = try executor.keepalived.readFacts(for: addresses) }
+        let stopsKeepalived = isFromKeepalived && !context.isDryRun
+        let orphans =
+            stopsKeepalived ? try executor.keepalived.otherAddresses(besides: addresses) : []
+        defer { executor.warnIfUnserved(orphans) }
         let plan = SetupPlan.initializingCluster(request, setup, on: facts)
         try interruptions.throwIfInterrupted()
         try executor.run(plan)
@@ -167,6 +189,7 @@ extension Command {
             lines: [
                 request.timingSummary, request.service.healthCheckScopeNotice,
                 request.preferredMachineNotice(ownID: id),
+                isFromKeepalived ? request.keepalivedSummary : nil,
             ]
             .compactMap(\.self))
         let subject =

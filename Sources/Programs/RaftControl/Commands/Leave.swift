@@ -40,25 +40,39 @@ extension Command {
                 runs here, and the member's name or address leads to another machine, this may be a
                 clone too. The units then stay stopped, and leave prints the command that starts
                 them.
+
+                With --to-keepalived, the only member first starts and enables keepalived, and
+                removes the cluster only when keepalived holds every floating address. If it does
+                not, raft serves as before. The command finishes even if its terminal hangs up, and
+                you can repeat it after a success.
                 """,
-            flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
+            flags: [.undo, .toKeepalived, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
-            examples: ["raftctl leave web", "raftctl leave web --undo"])
+            examples: [
+                "raftctl leave web", "raftctl leave web --undo",
+                "raftctl leave web --undo --to-keepalived",
+            ])
     ) { baseContext in
         let isUndo = baseContext.arguments.has(.undo)
-        if baseContext.arguments.has(.force), !isUndo {
-            throw baseContext.arguments.usageError("--force needs --undo")
+        for flag in [Flag.force, .toKeepalived] where baseContext.arguments.has(flag) && !isUndo {
+            throw baseContext.arguments.usageError("\(flag.name) needs --undo")
         }
+        var context = baseContext
+        let isToKeepalived = context.arguments.has(.toKeepalived)
+        if isToKeepalived { context.console.outliveTerminal() }
         let name = try baseContext.arguments.instanceName()
         let installation = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
         let installedState = installation.installedState
-        var context = baseContext
         context.configurationPath = installation.paths.clusterFile
         let cluster = (try? context.loadConfiguration())?.cluster ?? name
         let hasClusterFiles =
             installedState.hasConfiguration || installedState.hasDropIn
             || installedState.note != nil
         guard hasClusterFiles || !installation.leaseGatedUnits(of: cluster).isEmpty else {
+            if isToKeepalived, FileUtilities.exists(installation.paths.keepalivedMarker) {
+                return try SetupExecutor(installation: installation, context: context)
+                    .confirmEarlierLeaveToKeepalived()
+            }
             throw CommandError("this machine has no cluster \(name)")
         }
         let view = try? context.makeClient().fetchClusterView(until: .now + .seconds(1))
@@ -74,9 +88,16 @@ extension Command {
         if let address = identity.ownAddressLeadingElsewhere,
             try installation.unitProperty("ActiveState") != "active"
         {
+            guard !isToKeepalived else {
+                throw CommandError(
+                    "\(address.host) does not lead to this machine, so this may be a clone whose "
+                        + "original still holds the addresses. If it is none, start "
+                        + "\(installation.paths.peerUnit), and try again")
+            }
             return try executor.leaveAndUndoSetup(cluster, possibleOriginal: address)
         }
         if let note = identity.noteAboutOriginal { try context.console.write(lines: [note]) }
+        if isToKeepalived { return try executor.leaveToKeepalived(cluster) }
         let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
         if installedState.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(
@@ -106,16 +127,6 @@ extension CommandContext {
 }
 
 extension SetupExecutor {
-    /// Runs a plan and then prints `lines`, or in a dry run only prints the plan.
-    fileprivate func run(_ plan: SetupPlan, thenPrint lines: @autoclosure () -> [String]) throws
-        -> ExitStatus
-    {
-        try run(plan)
-        if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
-        try context.console.write(lines: lines())
-        return .done
-    }
-
     /// Runs a plain `leave`, which stops and disables the peer and the service's units, but keeps
     /// the files and the data.
     ///
@@ -167,27 +178,12 @@ extension SetupExecutor {
         throws -> ExitStatus
     {
         let installedState = installation.installedState
-        let configured = installation.configuredService.flatMap {
-            $0.raftdArguments.isEmpty ? nil : $0
-        }
-        let serviceArguments = try
-            (configured
-            ?? ServiceDefinition(installedState.note?.serviceArguments ?? []).resolvingUnitAliases)
-            .options
+        let serviceArguments = try installation.serviceToRestore().options
         let isOnlyMember = installedState.isOnlyMember(consulting: view)
         let isLastMember = isOnlyMember && possibleOriginal == nil
         let facts = try installation.readMachineFacts(
             cluster: cluster, units: serviceArguments.units)
-        var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
-        for unit in serviceArguments.units {
-            switch (isLastMember, facts.unitFileKinds[unit] == .generated) {
-            case (true, false): lines.append("\(unit) is enabled and started.")
-            case (true, true): lines.append("\(unit) is started; its generator enables it.")
-            case (false, false): lines.append("\(unit) stays stopped and disabled.")
-            case (false, true): lines.append("\(unit) stays stopped.")
-            }
-        }
-        lines += facts.serverUnits.map { "\($0) is stopped and disabled." }
+        var lines = facts.linesAfterUndo(of: serviceArguments.units, isLastMember: isLastMember)
         if isLastMember {
             lines += serviceArguments.addresses.map { "The floating address \($0.host) is gone." }
         }
@@ -218,5 +214,21 @@ extension SetupExecutor {
             commands.append("systemctl \(verb) \(unit.description.shellQuoted)")
         }
         return commands.joined(separator: " && ")
+    }
+}
+
+extension MachineFacts {
+    /// Returns the lines that say what `leave --undo` has done with the cluster and its units.
+    func linesAfterUndo(of units: [UnitName], isLastMember: Bool) -> [String] {
+        var lines = ["This machine no longer has the cluster \(paths.name)."]
+        for unit in units {
+            switch (isLastMember, unitFileKinds[unit] == .generated) {
+            case (true, false): lines.append("\(unit) is enabled and started.")
+            case (true, true): lines.append("\(unit) is started; its generator enables it.")
+            case (false, false): lines.append("\(unit) stays stopped and disabled.")
+            case (false, true): lines.append("\(unit) stays stopped.")
+            }
+        }
+        return lines + serverUnits.map { "\($0) is stopped and disabled." }
     }
 }

@@ -35,6 +35,9 @@ struct Console {
     /// The stream behind `print`, or `nil` if the output is captured.
     private var outputStream: StandardStream?
 
+    /// Whether output may get lost without failing the command.
+    private var outlivesTerminal = false
+
     /// A function that writes bytes to standard output, or to a replacement for it.
     typealias OutputWriter = @Sendable ([UInt8]) throws(SystemError) -> Void
 
@@ -71,6 +74,12 @@ struct Console {
         paint = TextPainter(isOn: supportsCursorMovement && wantsColour)
     }
 
+    /// Lets the command finish, with its usual exit status, although its terminal hangs up.
+    mutating func outliveTerminal() {
+        signals?.ignoreHangUp()
+        outlivesTerminal = true
+    }
+
     /// Writes bytes to standard output unchanged.
     ///
     /// It is not an error if the reader has closed its end of the pipe.
@@ -78,7 +87,7 @@ struct Console {
         do {
             try print(bytes)
         } catch {
-            guard error.number != .brokenPipe else { return }
+            guard error.number != .brokenPipe, !outlivesTerminal else { return }
             throw CommandError(
                 "cannot write to standard output: \(error.number)", status: .systemCallFailed)
         }

@@ -3,6 +3,7 @@ internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftJSON
+internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire
 
@@ -28,6 +29,9 @@ struct InitRequest {
         name = try arguments.instanceName()
         try arguments.rejectSecondCheck()
         service = try ServiceDefinition([]).applying(arguments)
+        if arguments.has(.fromKeepalived), service.options.addresses.isEmpty {
+            throw arguments.usageError("--from-keepalived needs --floating-ip")
+        }
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """

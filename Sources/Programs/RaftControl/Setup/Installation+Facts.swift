@@ -62,7 +62,7 @@ extension Installation {
         facts.gatedUnits = leaseGatedUnits(of: cluster)
         let units = units ?? facts.gatedUnits
         let allUnits = Array(Set(units + facts.gatedUnits))
-        for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: unit) }
+        for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: "\(unit)") }
         for unit in [paths.peerUnit] + allUnits.map(\.description) {
             facts.bootLinks[unit] = bootLinks(of: unit)
         }
@@ -100,6 +100,17 @@ extension Installation {
         (try? ServiceDefinition(execStartLine()))?.resolvingUnitAliases
     }
 
+    /// Returns the service that `leave --undo` turns into a plain one.
+    ///
+    /// After a plain `leave`, only the note still has the service.
+    func serviceToRestore() throws -> ServiceDefinition {
+        if let configuredService, !configuredService.raftdArguments.isEmpty {
+            return configuredService
+        }
+        return try ServiceDefinition(installedState.note?.serviceArguments ?? [])
+            .resolvingUnitAliases
+    }
+
     /// Reads the text, permissions and owner of a file.
     ///
     /// The result is `nil` if the file does not exist or cannot be read.
@@ -115,14 +126,14 @@ extension Installation {
     }
 
     /// Finds out whether and how `systemctl` can enable and disable a unit.
-    private func unitFileKind(of unit: UnitName) throws -> MachineFacts.UnitFileKind {
-        if ["not-found", "masked"].contains(try unitProperty("LoadState", of: "\(unit)")) {
+    func unitFileKind(of unit: String) throws -> MachineFacts.UnitFileKind {
+        if ["not-found", "masked"].contains(try unitProperty("LoadState", of: unit)) {
             return .unavailable
         }
         // The unit of an init script is generated too, but systemctl can enable and disable the
         // script.
-        if try unitProperty("UnitFileState", of: "\(unit)") == "generated",
-            try !unitProperty("SourcePath", of: "\(unit)").parentDirectory.hasSuffix("/init.d")
+        if try unitProperty("UnitFileState", of: unit) == "generated",
+            try !unitProperty("SourcePath", of: unit).parentDirectory.hasSuffix("/init.d")
         {
             return .generated
         }

@@ -50,7 +50,7 @@ struct SetupExecutor {
             for case .refuse(let reason) in plan.steps { throw CommandError(reason) }
             return
         }
-        // `init` catches SIGHUP instead, and undoes its changes.
+        // `init` catches SIGHUP instead, and undoes its changes, except with `--from-keepalived`.
         if interruptionMonitor == nil { console.signals?.ignoreHangUp() }
         var undo = plan.undo
         var restoreErrors: [String] = []
@@ -59,10 +59,10 @@ struct SetupExecutor {
                 if step == .commit { undo = .nothing }
                 try perform(step)
             } catch {
-                // Only `leave --undo` and the undo of `init` have steps that restore the standalone
-                // service, and both remove the cluster. They must remove its files even if such a
+                // `leave --undo` and the undo of `init` restore the standalone service, and remove
+                // the cluster. Once there is no way back, they must remove its files even if such a
                 // step fails, so that error is reported at the end.
-                guard step.restoresStandaloneService else {
+                guard step.restoresStandaloneService, undo == .nothing else {
                     throw try self.performUndo(undo, keeping: plan.newGates, after: error)
                 }
                 restoreErrors.append("\(error)")
@@ -72,6 +72,14 @@ struct SetupExecutor {
             throw CommandError(
                 "\(paths.name) is removed, but: \(restoreErrors.joined(separator: "; "))")
         }
+    }
+
+    /// Runs a plan and then prints `lines`, or in a dry run only prints the plan.
+    func run(_ plan: SetupPlan, thenPrint lines: @autoclosure () -> [String]) throws -> ExitStatus {
+        try run(plan)
+        if context.isDryRun { return try context.reportDryRun(plan, paths) }
+        try console.write(lines: lines())
+        return .done
     }
 
     /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
@@ -94,6 +102,14 @@ struct SetupExecutor {
                 explainRemainingGates(gates, areFilesRestored: false)
             }
             return error
+        case .revert(let steps, let outcome):
+            console.printNotice("\(error)")
+            var problems: [String] = []
+            for step in steps {
+                do { try perform(step) } catch { problems.append("\(error)") }
+            }
+            let failure = "cannot undo the changes: \(problems.joined(separator: "; "))"
+            return CommandError(problems.isEmpty ? outcome : failure, status: ExitStatus(error))
         case .undoInit(let kept):
             guard installation.installedState.hasUnfinishedInit else { return error }
             console.printNotice("\(error)")
@@ -158,6 +174,7 @@ struct SetupExecutor {
         case .reloadSystemd: try runSystemctl("daemon-reload")
         case .stop(let unit): try runSystemctl("stop", unit)
         case .start(let unit): try runShellCommand(SetupPlan.startCommand(for: unit))
+        case .tryToStart(let unit): try? perform(.start(unit))
         case .enable(let unit): try runSystemctl("enable", unit)
         case .disable(let unit): try runSystemctl("disable", unit)
         case .link(let path, let unit):
@@ -167,7 +184,10 @@ struct SetupExecutor {
         case .runUndoCommand(let command): try runShellCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
-        case .setDataAside: try moveDataToBackupDirectory()
+        case .setDataAside:
+            // The marker of an earlier hand-over says nothing about this cluster.
+            try? FileUtilities.remove(paths.keepalivedMarker)
+            try moveDataToBackupDirectory()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
                 try FileUtilities.removeTree(path)
@@ -178,6 +198,13 @@ struct SetupExecutor {
         case .awaitService(let service, let units, let id):
             try context.awaitService(
                 service, units: units, of: id, installation, interruptionMonitor)
+        case .confirmKeepalivedHasEnded: try keepalived.confirmHasEnded()
+        case .awaitClusterAddresses(let addresses): try awaitClusterAddresses(addresses)
+        case .awaitKeepalivedReadiness(let addresses, let mustBeMaster):
+            try keepalived.awaitReadiness(
+                for: addresses, mustBeMaster: mustBeMaster, console.signals)
+        case .awaitKeepalivedAddresses(let addresses, let mayBeSlow):
+            try keepalived.awaitAddresses(addresses, mayBeSlow: mayBeSlow)
         case .confirmUndoIsAllowed:
             try context.checkUndoIsAllowed(on: installation, view)
         case .commit: break

@@ -75,6 +75,12 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
             .contains { SocketAddress(host: String($0), port: 0) == address }
     }
 
+    /// The warning that another program has added this address to the machine.
+    package var takeoverWarning: String {
+        "this machine has \(host) already, and raftd takes it over; on every machine, stop "
+            + "keepalived or whatever adds it, and remove it from the network's configuration"
+    }
+
     /// Returns the error that this address belongs to a peer.
     package func conflictError(with peer: NodeID, mayBeTransient: Bool = false) -> ResourceError {
         ResourceError(

@@ -122,6 +122,9 @@ struct MachineFacts {
     /// The units of `raftctl serve` for this cluster alone that run, or would start at boot.
     var serverUnits: [String] = []
 
+    /// The state of keepalived, which is `nil` unless the command hands addresses over from or to it.
+    var keepalived: Keepalived.Facts?
+
     var paths: SetupPaths { installedState.paths }
 
     /// The path of a copy of the cluster file that the running peer was started with.

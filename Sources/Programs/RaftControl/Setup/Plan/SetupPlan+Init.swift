@@ -43,9 +43,11 @@ extension SetupPlan {
         ]
         steps += writeFileSteps(for: setup, on: facts)
         steps += enablePeerSteps(for: setup, on: facts)
+        steps += stepsToStopKeepalivedEarly(for: service, on: facts)
         steps.append(.releasePort)
         steps += startPeerSteps(on: facts)
         steps.append(.awaitService(service, units: setup.units, id: setup.id))
+        steps += stepsToRetireKeepalived(for: service, on: facts)
         steps.append(.finishInit(service: service.raftdArguments))
         return SetupPlan(steps: steps, undo: .undoInit(keepingData: facts.dataPaths))
     }
@@ -112,7 +114,10 @@ extension SetupPlan {
                     + "&& chmod \(String(file.permissions, radix: 8)) \(name)")
         }
         commands += links.map { "ln -sfn \($0.target.shellQuoted) \($0.path.shellQuoted)" }
-        commands += facts.addresses.map {
+        commands += commandsToRestoreKeepalived(on: facts)
+        // An address that keepalived has not added would stay when another machine becomes MASTER.
+        let ownAddresses = facts.keepalived?.isRunning == true ? [] : facts.addresses
+        commands += ownAddresses.map {
             "ip address replace \($0.cidr.shellQuoted) dev \($0.interface.shellQuoted)"
         }
         return commands + ["systemctl daemon-reload"] + facts.runningUnits.map(startCommand)

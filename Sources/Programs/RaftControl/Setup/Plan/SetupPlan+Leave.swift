@@ -1,6 +1,7 @@
 internal import RaftResources
 
 // After a failed `leave`, the operator runs the command again, so these plans have no undo.
+// Only `leavingToKeepalived` adds one.
 extension SetupPlan {
     /// What happens to the gates of the service's units when the peer is uninstalled.
     enum GateDisposal {
@@ -27,15 +28,17 @@ extension SetupPlan {
     ///
     /// Only the cluster's last member starts the units, and removes every gate. On another machine,
     /// the service would then run both here and on the cluster's leader.
+    ///
+    /// The steps in `afterStop` run when the peer has stopped, and nothing is removed yet.
     static func leavingAndRestoringUnits(
-        _ units: [UnitName], isLastMember: Bool, on facts: MachineFacts
+        _ units: [UnitName], isLastMember: Bool, afterStop: [SetupStep] = [], on facts: MachineFacts
     ) -> SetupPlan {
         let units = isLastMember ? units : []
         var steps = stepsToSaveServiceArguments(on: facts)
         if !units.isEmpty {
             steps.append(.announce("waiting for the service to stop and to start"))
         }
-        steps += [.stopPeer, .confirmUndoIsAllowed]
+        steps += [.stopPeer, .confirmUndoIsAllowed] + afterStop
         steps += uninstallSteps(
             on: facts, keeping: units, gates: isLastMember ? .remove : .removeUnused)
         if !units.isEmpty {
@@ -62,7 +65,7 @@ extension SetupPlan {
         var steps: [SetupStep] = [.disablePeer]
         // All units are disabled first, because one of them may pull in another.
         for unit in facts.gatedUnits where !kept.contains(unit) {
-            steps += disableSteps(for: unit, on: facts)
+            steps += disableSteps(for: "\(unit)", kind: facts.unitFileKinds[unit] ?? .ordinary)
         }
         for gate in facts.gatedUnits.map({ UnitGate($0, cluster: facts.cluster) }) {
             switch gates {
@@ -77,9 +80,8 @@ extension SetupPlan {
     /// Returns the steps that stop a systemd unit and, if possible, disable it.
     ///
     /// If the unit file is a symbolic link, that link is preserved.
-    private static func disableSteps(for unit: UnitName, on facts: MachineFacts) -> [SetupStep] {
-        let name = unit.description
-        return switch facts.unitFileKinds[unit] ?? .ordinary {
+    static func disableSteps(for name: String, kind: MachineFacts.UnitFileKind) -> [SetupStep] {
+        switch kind {
         case .ordinary: [.stop(name), .disable(name)]
         case .linked(let path):
             [.stop(name), .disable(name), .link(path, as: name), .reloadSystemd]

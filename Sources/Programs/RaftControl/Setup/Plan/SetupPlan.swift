@@ -30,7 +30,7 @@ internal import RaftVerdict
 struct SetupPlan: Equatable {
     /// What the executor does when a step of the plan fails.
     ///
-    /// Only the undo of `init` may remove a gate, start a unit or delete data. A gate is the
+    /// Only the undo of a sole member may remove a gate, start a unit or delete data. A gate is the
     /// drop-in that keeps a unit from starting without the leader's lease.
     ///
     /// Suppose that peer 1 leads in term 5 and runs nginx, and that `join` fails on peer 2 after it
@@ -49,6 +49,11 @@ struct SetupPlan: Equatable {
         case nothing
         /// The given steps restore the files that the plan has changed.
         case restoreFiles([SetupStep])
+
+        /// The given steps return the addresses to the program that had them, raft or keepalived.
+        ///
+        /// All steps run, even if one of them fails. `outcome` is the last message if none does.
+        case revert([SetupStep], outcome: String)
 
         /// Returns the machine to its state before `init`.
         ///

@@ -40,6 +40,9 @@ enum SetupStep: Equatable {
     case reloadSystemd
     case stop(String), start(String), enable(String), disable(String), link(String, as: String)
 
+    /// Starts a unit, and goes on if that fails.
+    case tryToStart(String)
+
     /// Tells the operator that starting the peer will stop these running units.
     case announceStop(of: [String])
 
@@ -59,6 +62,12 @@ enum SetupStep: Equatable {
     ///
     /// The content is listed only when the step runs, after the peer has stopped.
     case deleteData(keeping: [String])
+
+    // The hand-over from and to keepalived. These steps only observe, and fail if they are not met.
+    case confirmKeepalivedHasEnded
+    case awaitClusterAddresses([FloatingAddress])
+    case awaitKeepalivedReadiness([FloatingAddress], mustBeMaster: Bool)
+    case awaitKeepalivedAddresses([FloatingAddress], mayBeSlow: Bool)
 
     // Control.
 
@@ -100,7 +109,7 @@ enum SetupStep: Equatable {
             case .reloadPeer: "reload \(paths.peerUnit)"
             case .reloadSystemd: "reload systemd"
             case .stop(let unit): "stop \(unit)"
-            case .start(let unit): "start \(unit)"
+            case .start(let unit), .tryToStart(let unit): "start \(unit)"
             case .enable(let unit): "enable \(unit)"
             case .disable(let unit): "disable \(unit)"
             case .link(let path, _): "link \(path) again"
@@ -114,6 +123,9 @@ enum SetupStep: Equatable {
                     ? nil : "\(service.kind.take): \(service.shellArguments.joined(separator: " "))"
             case .announceStop(let units):
                 "stop \(units.joinedAsList(with: "and")) as the peer starts"
+            case .confirmKeepalivedHasEnded, .awaitClusterAddresses, .awaitKeepalivedReadiness,
+                .awaitKeepalivedAddresses:
+                nil
             case .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse: nil
             }
         return action.map { "Would \($0)".printable }
