@@ -21,8 +21,6 @@ package struct SortedEntries: Sendable {
 
     package var isEmpty: Bool { count == 0 }
 
-    package var values: [Store.Entry] { map(\.entry) }
-
     package subscript(key: StoreKey) -> Store.Entry? {
         let (chunk, offset) = position(of: key.bytes)
         return entry(for: key, inChunk: chunk, at: offset)

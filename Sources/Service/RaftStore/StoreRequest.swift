@@ -107,7 +107,7 @@ extension Store {
     /// thread.
     ///
     /// The limit is about 50 keys. Even a listing for each of the socket's 256 clients then adds up
-    /// to only 1 MiB, which delays no heartbeat.
+    /// to only 1 MiB of keys and values, which delays no heartbeat.
     package func isListingShort(of prefix: StoreKey.Prefix, hasValues: Bool) -> Bool {
         var room = 4_096
         for (key, entry) in entries.elements(withPrefix: prefix) {

@@ -110,6 +110,15 @@ struct StoreDiagnosticsTests {
         #expect(watch.interval == .milliseconds(100))
     }
 
+    @Test("get --watch fetches a value of several datagrams at most ten times a second")
+    func watchOfLongValue() throws {
+        var watch = KeyWatch(
+            try #require(StoreKey("a")), silenceTimeout: .seconds(5), checkCommand: "raftctl check")
+        let entry = Store.Entry(value: Array(repeating: 7, count: 1_024), revision: LogIndex(1))
+        _ = watch.handleResponse(.value(entry), at: instant(0))
+        #expect(watch.interval == .milliseconds(100))
+    }
+
     @Test(
         "special characters in keys and values are escaped on a terminal, but written unchanged to a pipe"
     )

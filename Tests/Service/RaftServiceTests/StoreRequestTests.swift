@@ -129,6 +129,24 @@ struct StoreRequestTests {
         #expect(ask(put(), &leader, 301) == nil)
     }
 
+    @Test("watchers leave room for a writer while the leader keeps their long responses")
+    func watchersOfLongValue() throws {
+        var leader = peer()
+        for number in UInt64(1)...128 {
+            _ = ask(.nextValue(Self.key, after: .zero), &leader, number)
+        }
+        let change = put(Array(repeating: 7, count: 1_024))
+        for offset in PayloadPiece.pieceOffsets(of: change.encoded.count) {
+            _ = ask(change, &leader, 200, at: offset)
+        }
+        leader.replyAsPeers([2])
+        let store = try #require(leader.server.peer.stateMachine)
+        #expect(store.entries.count == 1)
+        let next = StoreRequest.nextValue(Self.key, after: store.revision)
+        #expect((301...428).allSatisfy { ask(next, &leader, $0) == reply(.unchanged) })
+        #expect(ask(put(number: 6), &leader, 500) == nil)
+    }
+
     @Test(
         "a new leader answers a query for the store's log position only after applying earlier terms' entries"
     )

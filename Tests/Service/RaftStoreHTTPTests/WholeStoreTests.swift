@@ -64,7 +64,7 @@ struct WholeStoreTests {
             #"{"if":[{"key":"a","revision":1},{"key":"b","revision":0}],"#
             + #""do":[{"put":"a","value":"2"},{"put":"b","value64":"/w=="},{"delete":"c"}]}"#
         #expect(rig.ask("POST /store", content: content) == Response(200, "{\"revision\":3}\n"))
-        #expect(rig.store.entries.values.map(\.revision) == [LogIndex(3), LogIndex(3)])
+        #expect(rig.store.entries.map(\.entry.revision) == [LogIndex(3), LogIndex(3)])
         let again = rig.ask("POST /store", content: content)
         #expect(again?.status == 412)
         #expect(again?.error == "conflict")

@@ -37,8 +37,8 @@ extension Command {
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
     ) { context in
         let key = try context.storeKey()
+        guard !context.arguments.has(.watch) else { return try context.watchKey(key) }
         let store = try context.openStore()
-        guard !context.arguments.has(.watch) else { return try context.watchKey(key, in: store) }
         guard case .value(let entry) = try store.read(.value(key, unless: nil)) else {
             throw StoreProblem.notUnderstood
         }
@@ -61,13 +61,15 @@ extension CommandContext {
     /// Runs `get --watch`, which waits for a key to change and prints each new value.
     ///
     /// It stops when a signal arrives or the output pipe is closed.
-    fileprivate func watchKey(_ key: StoreKey, in initialStore: any StoreAccess) throws
-        -> ExitStatus
-    {
+    fileprivate func watchKey(_ key: StoreKey) throws -> ExitStatus {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp], untilExit: true)
         let interruption = Interruption(
             signals: signals.descriptor, output: StandardStream.output.descriptor)
-        let watchingStore = try openStore(watchingUntil: interruption)
+        let initialStore = try openStore(interruption: interruption)
+        // A wait for a change gets at most another second, so that a silent store is soon noticed.
+        let watchingStore = try openStore(
+            timeout: StoreRequest.waitForChange + min(storeTimeout, .seconds(1)),
+            interruption: interruption)
         // A service may reach the store through its socket, without a cluster file.
         let check = (try? loadConfiguration())?.raftctl("check") ?? "raftctl check"
         var watch = KeyWatch(key, silenceTimeout: storeTimeout, checkCommand: check)

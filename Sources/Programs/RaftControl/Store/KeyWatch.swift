@@ -43,6 +43,12 @@ struct KeyWatch {
 
     private static let intervals = Duration.milliseconds(5)...Duration.milliseconds(100)
 
+    /// The size of the longest value that surely fits into one datagram.
+    ///
+    /// The leader keeps a longer response for a second, and has room for 256. At the shortest
+    /// interval, two watchers of a busy key would leave no room for a writer.
+    private static let longestQuickValue = 512
+
     private var lastResponseTime = Instant.zero
     /// Whether the user has been warned that the store is not responding.
     private var hasReportedSilence = false
@@ -62,7 +68,8 @@ struct KeyWatch {
             interval = min(interval * 2, Self.intervals.upperBound)
             return events
         }
-        interval = Self.intervals.lowerBound
+        let isLong = (entry?.value.count ?? 0) > Self.longestQuickValue
+        interval = isLong ? Self.intervals.upperBound : Self.intervals.lowerBound
         if entry == nil, knownRevision != nil {
             events.append(.notice("the key \("\(key)".quoted) was deleted"))
         }

@@ -9,8 +9,7 @@ internal import RaftStore
 /// A way for `raftctl` to read and change the cluster's key-value store.
 ///
 /// `SocketStore` is used inside the service, which has a Unix socket to its `raftd`.
-/// `DatagramStore` is used everywhere else. `CommandContext.openStore(in:watchingUntil:)` chooses
-/// between them.
+/// `DatagramStore` is used everywhere else. `CommandContext.openStore` chooses between them.
 protocol StoreAccess {
     /// Sends a read-only request to the store, and returns the response.
     func read(_ request: StoreRequest) throws -> StoreResponse
@@ -41,13 +40,12 @@ extension CommandContext {
     /// The socket is used inside the service, where `RAFT_SOCKET` is set. Even there, datagrams are
     /// used if the user names a cluster, or passes `--term` or `--unfenced`.
     ///
-    /// With an `interruption`, the store is for requests that wait for a change. They get that
-    /// wait and at most another second, so that the caller soon notices a silent store.
+    /// A request ends after `timeout`, which is `storeTimeout` by default, or at the `interruption`.
     func openStore(
-        in environment: Environment = .inherited, watchingUntil interruption: Interruption? = nil
+        in environment: Environment = .inherited, timeout: Duration? = nil,
+        interruption: Interruption? = nil
     ) throws -> any StoreAccess {
-        let watchTimeout = StoreRequest.waitForChange + min(storeTimeout, .seconds(1))
-        let requestTimeout = interruption == nil ? storeTimeout : watchTimeout
+        let requestTimeout = timeout ?? storeTimeout
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw arguments.usageError("--term and --unfenced exclude each other")
         }

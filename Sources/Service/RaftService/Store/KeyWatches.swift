@@ -5,11 +5,6 @@ internal import RaftStore
 ///
 /// The leader has already confirmed each of these reads, and has found the key unchanged.
 struct KeyWatches: Hashable, Sendable {
-    /// The maximum number of waiting requests, which leaves room for those of other clients.
-    ///
-    /// Any further client is told at once that its key is unchanged, and so it polls.
-    static let capacity = StoreDatagramHandler.maximumRequests / 2
-
     private struct Watch: Hashable {
         let ticket: UInt64
         let key: StoreKey
@@ -25,14 +20,13 @@ struct KeyWatches: Hashable, Sendable {
 
     var deadline: Instant? { watches.first?.deadline }
 
-    /// Lets a request wait if it has asked to, if its key is unchanged, and if there is room.
+    /// Lets a request wait if it has asked to, and if its key is unchanged.
     ///
     /// - Returns: Whether the request now waits.
     mutating func hold(_ request: StoreRequest, ticket: UInt64, in store: Store, at now: Instant)
         -> Bool
     {
-        guard case .nextValue(let key, let revision) = request, store.revision(of: key) == revision,
-            watches.count < Self.capacity
+        guard case .nextValue(let key, let revision) = request, store.revision(of: key) == revision
         else { return false }
         let deadline = now + StoreRequest.waitForChange
         watches.append(Watch(ticket: ticket, key: key, revision: revision, deadline: deadline))

@@ -147,6 +147,13 @@ struct StoreDatagramHandler: Hashable, Sendable {
         return request
     }
 
+    /// Returns whether a request may wait for its key to change, and still leave room for writers.
+    ///
+    /// Otherwise, its client is told at once that the key is unchanged, and so it polls.
+    func hasRoomToWait(at now: Instant) -> Bool {
+        requests.count { !$0.isEvictable(at: now) } <= Self.maximumRequests / 2
+    }
+
     /// Stores the encoded response to a request, and returns the reply to send to the waiting
     /// client.
     ///

@@ -96,6 +96,7 @@ struct StoreRequestHandler: Hashable, Sendable {
             case .datagram(let ticket):
                 if response.outcome == .readable, let store = peer.stateMachine?.store,
                     let request = datagramHandler.request(withTicket: ticket),
+                    datagramHandler.hasRoomToWait(at: step.now),
                     keyWatches.hold(request, ticket: ticket, in: store, at: step.now)
                 {
                     continue
