@@ -36,7 +36,9 @@ package struct ClientTransport: ~Copyable {
     private let machineAddresses: [SocketAddress]
     /// The requests that are waiting for their peer's host name to be resolved, keyed by the peer's
     /// index.
-    private var undelivered: [Int: [UInt8]] = [:]
+    ///
+    /// Only the first two are kept, because two queries can run together, and retries are shorter.
+    private var undelivered: [Int: [[UInt8]]] = [:]
     /// The most recent control request (such as Drain) for each peer, keyed by the peer's index.
     private var controlRequests: [Int: ControlRequest] = [:]
     /// The events that the next call of `receiveEvents` returns.
@@ -158,7 +160,9 @@ package struct ClientTransport: ~Copyable {
         if let failure = peerAddresses.lookupFailure(of: index) {
             events.append(.unreachable(failure, index))
         }
-        if peerAddresses.isAwaitingLookup(index) { undelivered[index] = bytes }
+        if peerAddresses.isAwaitingLookup(index), undelivered[index, default: []].count < 2 {
+            undelivered[index, default: []].append(bytes)
+        }
         guard !addresses.isEmpty else { return }
         var wasSent = false
         for address in addresses where send(bytes, at: address) { wasSent = true }
@@ -231,8 +235,7 @@ extension ClientTransport {
     /// Applies the finished name lookups, and sends the requests that were waiting for them.
     private mutating func sendRequestsAwaitingLookup() {
         for index in peerAddresses.applyFinishedLookups() {
-            guard let bytes = undelivered.removeValue(forKey: index) else { continue }
-            send(bytes, to: index)
+            for bytes in undelivered.removeValue(forKey: index) ?? [] { send(bytes, to: index) }
         }
     }
 

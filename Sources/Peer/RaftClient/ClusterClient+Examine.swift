@@ -9,8 +9,8 @@ extension ClusterClient {
     /// Polls all peers for a health check.
     ///
     /// A failover or a startup takes only a moment, and should not be reported as a fault. So while
-    /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
-    /// ends at the deadline, and the wait for a single peer ends once it has been silent for
+    /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. The wait
+    /// for a peer that does not answer ends at the deadline, or once it has been silent for
     /// `silenceLimit`.
     ///
     /// - Returns: The last view of the cluster, and the latest round-trip time to each peer.
@@ -20,6 +20,7 @@ extension ClusterClient {
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, pollInterval: .milliseconds(25))
         var query = makeQuery(.paths, policy)
+        var deadline = deadline
         var start = Instant.now
         var nextDiscoveryTime = start
         func view(of query: PeerQuery) -> ClusterView {
@@ -42,6 +43,7 @@ extension ClusterClient {
             nextDiscoveryTime = .now + .seconds(1)
             if discoverMembers(in: view(of: query), until: min(deadline, nextDiscoveryTime)) {
                 query = self.makeQuery(.paths, policy)
+                deadline = deadlineAfterDiscovery(deadline, startedAt: start)
                 start = .now
             }
         }

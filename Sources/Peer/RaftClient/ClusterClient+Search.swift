@@ -6,7 +6,7 @@ internal import RaftWire
 // Finds peers that are not where the cluster file says. During a membership change, the file may
 // omit peers, or list addresses that they do not use yet.
 extension ClusterClient {
-    /// The maximum time that a query spends searching for peers whose addresses have changed.
+    /// How long a query waits for answers while it searches for peers whose addresses have changed.
     private static let searchTimeout = Duration.milliseconds(250)
 
     /// Returns the address from which a peer last replied, if that differs from its address in the

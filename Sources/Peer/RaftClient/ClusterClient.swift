@@ -211,6 +211,7 @@ package final class ClusterClient {
         asking request: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
+        let start = Instant.now
         var query = makeQuery(request)
         try runQuery(&query, until: deadline) { query in
             let view = query.makeClusterView(of: configuration, at: .now)
@@ -220,10 +221,18 @@ package final class ClusterClient {
         guard first.hasUnknownMembers, .now < deadline else { return first }
         _ = discoverMembers(in: first, until: deadline)
         query = self.makeQuery(request)
-        try runQuery(&query, until: deadline) {
+        try runQuery(&query, until: deadlineAfterDiscovery(deadline, startedAt: start)) {
             isEnough($0.makeClusterView(of: configuration, at: .now))
         }
         return query.makeClusterView(of: configuration, at: .now)
+    }
+
+    /// Returns the deadline for asking all peers again, after a search for unknown members.
+    ///
+    /// From far away, that search can use up the whole timeout. Without more time, the new query
+    /// would then conclude that nobody answers.
+    func deadlineAfterDiscovery(_ deadline: Instant, startedAt start: Instant) -> Instant {
+        max(deadline, .now + min(max(deadline, start) - start, .milliseconds(500)))
     }
 
     /// Asks a peer whether it holds the leader lease.
@@ -345,6 +354,8 @@ extension ClusterClient {
     package func leaderPreferringLocalPeer(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
+        let start = Instant.now
+        var deadline = deadline
         if try localPeerIndices().isEmpty { try followLocalRedirects() }
         var query = makeQuery(.state)
         while true {
@@ -357,6 +368,7 @@ extension ClusterClient {
             }
             if discoverMembers(in: view, until: deadline) {
                 query = self.makeQuery(.state)
+                deadline = deadlineAfterDiscovery(deadline, startedAt: start)
                 continue
             }
             guard !query.isFinished, .now < deadline else {

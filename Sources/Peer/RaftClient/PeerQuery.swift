@@ -35,8 +35,8 @@ package struct PeerQuery: Sendable {
         /// A short request also limits the length of the reply.
         fileprivate(set) var usesShortDatagrams = false
 
-        /// Whether the client has already asked again because a state report was shortened.
-        fileprivate var hasRejectedShortenedReport = false
+        /// Whether the client has already asked again to leave more room for a state report.
+        fileprivate var hasRepeatedLongRequest = false
 
         /// The time at which to send the next request.
         ///
@@ -156,7 +156,7 @@ package struct PeerQuery: Sendable {
     /// Enough to fetch all metrics in one round, and a third of the burst that a peer allows.
     private static let maximumPagesPerRound = 20
 
-    /// How long a peer that has begun its reply gets for each further part, besides the round trip.
+    /// The longest that a peer that has begun its reply gets for a part, besides the round trip.
     private static let partTimeout = Duration.seconds(2)
 
     /// The progress of the query for each peer, in the order of the client's configuration.
@@ -164,6 +164,7 @@ package struct PeerQuery: Sendable {
 
     private(set) var policy: RetryPolicy
     private var lastSequence: UInt64
+    private let startTime: Instant
     /// The time at which the caller noticed that the cluster had no leader.
     ///
     /// It is `nil` while there is a leader, or if the caller is not watching for one.
@@ -174,6 +175,7 @@ package struct PeerQuery: Sendable {
     /// The requests get consecutive sequence numbers, starting at `sequence`.
     init(of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64, at now: Instant) {
         self.policy = policy
+        startTime = now
         targets = (0..<peers).map { index in
             Target(
                 query: query, pending: [(sequence + UInt64(index), query)],
@@ -193,10 +195,12 @@ package struct PeerQuery: Sendable {
     /// Returns `deadline`, or a later time while a peer is in the middle of its reply.
     ///
     /// A timeout is for peers that do not answer. A reply in pages takes several round trips, and
-    /// a distant peer must not look dead because of that.
+    /// a distant peer must not look dead because of that. Each part gets twice the timeout, because
+    /// on a lossy link, one of a hundred pages needs many attempts.
     package func extending(_ deadline: Instant) -> Instant {
-        targets.compactMap { target in
-            target.lastProgressTime.map { $0 + (target.pageRoundTrip ?? .zero) + Self.partTimeout }
+        let partTimeout = min((max(deadline, startTime) - startTime) * 2, Self.partTimeout)
+        return targets.compactMap { target in
+            target.lastProgressTime.map { $0 + (target.pageRoundTrip ?? .zero) + partTimeout }
         }.reduce(deadline, max)
     }
 
@@ -232,17 +236,32 @@ package struct PeerQuery: Sendable {
         case .challenged(let index):
             // `raftctl check` times this query, and must not take two round trips for one.
             if targets[index].query == .paths { targets[index].firstSendTime = now }
+            // The transport has repeated the latest request, which is already a short retry.
+            if targets[index].query.asksForState, targets[index].attempt > 1 {
+                repeatLongRequest(to: index, at: now)
+            }
         }
+    }
+
+    /// Asks a peer again with a long request, unless that has been tried or is no longer needed.
+    @discardableResult
+    private mutating func repeatLongRequest(to index: Int, at now: Instant) -> Bool {
+        guard !targets[index].hasRepeatedLongRequest, targets[index].nextSendTime != nil else {
+            return false
+        }
+        targets[index].hasRepeatedLongRequest = true
+        targets[index].lastProgressTime = now
+        scheduleRequests([targets[index].query], to: index, at: now)
+        return true
     }
 
     private mutating func handle(_ reply: Reply, to asked: Query, from index: Int, at now: Instant)
     {
         targets[index].lastProgressTime = now
         if case .state(let report) = reply, report.isShortened,
-            !targets[index].hasRejectedShortenedReport
+            repeatLongRequest(to: index, at: now)
         {
-            targets[index].hasRejectedShortenedReport = true
-            return scheduleRequests([asked], to: index, at: now)
+            return
         }
         targets[index].unreachable = nil
         let received = ReceivedReply(

@@ -80,6 +80,17 @@ struct PeerQueryTests {
         #expect(query.takeDueRequests(at: instant(50)).map(\.bytes) == [768])
     }
 
+    @Test("a distant peer's challenge is answered once with a long request, despite a short retry")
+    func lateChallenge() {
+        var query = query(of: 1)
+        for time: UInt64 in [0, 50] { _ = query.takeDueRequests(at: instant(time)) }
+        query.handle(.challenged(0), at: instant(70))
+        #expect(query.takeDueRequests(at: instant(70)).map(\.bytes) == [1_200])
+        #expect(query.takeDueRequests(at: instant(120)).map(\.bytes) == [768])
+        query.handle(.challenged(0), at: instant(125))
+        #expect(query.takeDueRequests(at: instant(125)) == [])
+    }
+
     @Test("a paginated reply that never ends is abandoned after 4,096 pages")
     func endlessPages() {
         var query = query(of: 1, .metrics(after: 0))

@@ -93,7 +93,7 @@ struct ReadAheadTests {
         #expect(time <= 7 * 300)
     }
 
-    @Test("a peer that falls silent in the middle of its reply is given up after two seconds")
+    @Test("a peer that falls silent in the middle of its reply is given up after twice the timeout")
     func interrupted() throws {
         let (pages, time) = try fetch(.metrics(after: 0), roundTrip: 100) { request in
             let page = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
@@ -102,6 +102,6 @@ struct ReadAheadTests {
             return try codec.encode(.reply(reply, from: NodeID(1), sequence: 1))
         }
         #expect(pages.count == 1)
-        #expect(time == 2_200)
+        #expect(time == 1_200)
     }
 }

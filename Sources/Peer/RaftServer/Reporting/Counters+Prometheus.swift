@@ -13,7 +13,7 @@ extension RaftServer {
 
     /// Returns the metrics from which to take a later page, or `nil` if new ones are needed.
     ///
-    /// All pages of a reply then show the same moment, and the peer formats the lines only once.
+    /// The peer then formats the lines once for a whole reply, instead of once for each page.
     package func metricsBeingRead(afterLine line: UInt64, at now: Instant) -> PrometheusText? {
         guard line > 0, let pagedMetrics, now < pagedMetrics.expiry else { return nil }
         return pagedMetrics.text

@@ -73,8 +73,9 @@ struct MoveDriver {
         // Before `drain --all` begins, the peers test their paths to each other.
         if case .vacate = move.goal, move.phase == .checking {
             let limit = min(context.timeout / 4, Self.requestTimeout)
-            return try client.pollClusterHealth(until: .now + limit, silenceLimit: Self.pollTimeout)
-            {
+            return try client.pollClusterHealth(
+                until: .now + limit, silenceLimit: context.silenceLimit
+            ) {
                 $0.pathFindings.isEmpty
             }.view
         }
@@ -149,4 +150,11 @@ struct MoveDriver {
         case .paused(let peer): "\(view.machines.namesJoinedByAnd([peer])) has been paused"
         }
     }
+}
+
+extension CommandContext {
+    /// After which time a move stops waiting for a silent peer's state.
+    ///
+    /// It is `nil` if the user has chosen a timeout, perhaps because the peers are far away.
+    var silenceLimit: Duration? { arguments.has(.timeout) ? nil : MoveDriver.pollTimeout }
 }

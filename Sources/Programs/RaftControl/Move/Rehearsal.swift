@@ -45,7 +45,7 @@ struct Rehearsal {
     /// - Throws: `CommandError` if the cluster is in no state to be rehearsed.
     init(of named: [NodeID], _ context: CommandContext, _ client: ClusterClient) throws {
         let view = try client.pollClusterHealth(
-            until: .now + .seconds(1), silenceLimit: MoveDriver.pollTimeout
+            until: .now + .seconds(1), silenceLimit: context.silenceLimit
         ) {
             $0.leaderReport != nil && $0.leaderServiceProblem == nil
         }.view

@@ -201,7 +201,7 @@ extension Flag {
         "the file with the cluster's keys (default: the one that the configuration names)")
     static let timeout = Flag(
         "--timeout", .required("TIME"),
-        "how long to wait for the peers, such as 5s; a number alone is in milliseconds (default "
+        "how long to wait for an answer, such as 5s; a number alone is in milliseconds (default "
             + "500ms; longer for commands that wait for an election or the service)")
     static let json = Flag("--json", "print JSON, for programs")
 }

@@ -5,7 +5,8 @@ internal import RaftClient
 ///
 /// All HTTP clients share one query of each kind, and its result is reused while it is fresh. So
 /// the load on the peers does not grow with the number of clients, and there is none without
-/// clients, except on a silent peer. While a client watches the event stream, the state query repeats continuously.
+/// clients, except on a silent peer. While a client watches the event stream, the state
+/// query repeats continuously.
 struct QueryScheduler {
     /// What a query asks the peers for.
     enum QueryKind: Int, CaseIterable {
