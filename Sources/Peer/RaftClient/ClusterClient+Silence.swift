@@ -22,7 +22,8 @@ extension ClusterClient {
     package func isComplete(_ view: ClusterView, exceptForPeersSilentFor timeout: Duration) -> Bool
     {
         let silent = indicesOfPeers(silentFor: timeout).map { configuration.peers[$0].id }
-        // A peer whose port is closed soon gets that reason, which must not depend on earlier queries.
+        // A peer whose port is closed soon gets that reason, which must not depend on earlier
+        // queries.
         let refusing = view.reports.flatMap(\.refusingPeers)
         return view.withoutFormerMembers.ids(unreachableBecause: .noAnswer).allSatisfy {
             silent.contains($0) && !refusing.contains($0)

@@ -1,17 +1,18 @@
 /// The keys of the store with their entries, in the order of the keys' bytes.
 ///
-/// The elements are kept in short sorted arrays, called chunks, like the leaves of a B-tree. Finding
-/// a key, or the first key with a prefix, takes two binary searches, and adding a key moves only the
-/// rest of its chunk.
+/// The elements are kept in short sorted arrays, called chunks, like the leaves of a B-tree.
+/// Finding a key, or the first key with a prefix, takes two binary searches, and adding a key moves
+/// only the rest of its chunk.
 ///
-/// A copy shares its chunks with the original. So while another thread reads a copy for a listing or
-/// a snapshot, a write copies only the list of chunks and the one chunk that it changes.
+/// A copy shares its chunks with the original. So while another thread reads a copy for a listing
+/// or a snapshot, a write copies only the list of chunks and the one chunk that it changes.
 package struct SortedEntries: Sendable {
     package typealias Element = (key: StoreKey, entry: Store.Entry)
 
     /// The number of elements that a chunk may have, unless it is the only one and has fewer.
     ///
-    /// Without the lower limit, deleting most keys could leave a whole allocation for each other key.
+    /// Without the lower limit, deleting most keys could leave a whole allocation for each other
+    /// key.
     static let chunkSizes = 32...128
 
     /// The chunks in ascending order, of which there is always at least one.

@@ -36,7 +36,8 @@ package struct ClientLink: Sendable {
     /// For how many deliveries the client stays cautious after a loss.
     ///
     /// A link with a very short queue drops datagrams, including heartbeats, before it delays them
-    /// much. A cautious client therefore tolerates less delay, and half as many datagrams in flight.
+    /// much. A cautious client therefore tolerates less delay, and half as many datagrams in
+    /// flight.
     private static let cautiousDeliveries = 512
 
     /// The delay above which a reply has met a queue, and not just a busy processor.
@@ -55,7 +56,8 @@ package struct ClientLink: Sendable {
     /// The number of datagrams with which the current request began.
     private var burst = smallestBurst
 
-    /// The largest burst that the replies to the current request justify, or `nil` before the first.
+    /// The largest burst that the replies to the current request justify, or `nil` before the
+    /// first.
     private var justifiedBurst: Int?
 
     /// The shortest round trip of the current request, or `nil` before the first reply.
@@ -174,12 +176,14 @@ package struct ClientLink: Sendable {
 
     /// Records the reply to a datagram whose last retry was sent `elapsed` ago.
     ///
-    /// If that is less than a round trip, the reply belongs to an earlier copy, which was only late.
+    /// If that is less than a round trip, the reply belongs to an earlier copy, which was only
+    /// late.
     mutating func recordReplyToRetry(after elapsed: Duration) {
         if let baseRoundTrip, elapsed >= baseRoundTrip { deliveredSinceLoss = 0 }
     }
 
-    /// Concludes how large a burst may be from the time in which the link has passed some datagrams.
+    /// Concludes how large a burst may be from the time in which the link has passed some
+    /// datagrams.
     ///
     /// The burst is at most twice as large as what was tried, because a traffic shaper lets some
     /// datagrams through at once, and delays only the rest.

@@ -13,8 +13,8 @@ package import RaftWire
 ///
 /// A change takes two requests. The first reads the store's log position. The second carries the
 /// transaction, with an idempotency token made of that position and a random number. Every retry
-/// uses the same token, so the store applies the change at most once. A change that directly follows
-/// another one needs only the second request, because the earlier outcome gives a position.
+/// uses the same token, so the store applies the change at most once. A change that directly
+/// follows another one needs only the second request, because the earlier outcome gives a position.
 package struct StoreExchange: Sendable {
     /// The read or change that a ``StoreExchange`` performs.
     package enum Operation: Hashable, Sendable {

@@ -37,7 +37,8 @@ package enum Hexadecimal {
         guard digits.count * 4 <= Number.bitWidth else { return nil }
         var number: Number = 0
         var validCount = 0
-        // The digits of a signature are random, so a branch for letters would often be mispredicted.
+        // The digits of a signature are random, so a branch for letters would often be
+        // mispredicted.
         for index in digits.indices {
             let digit = digits[index]
             validCount &+= digit.isDigit ? 1 : 0

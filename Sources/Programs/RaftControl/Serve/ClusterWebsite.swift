@@ -32,8 +32,8 @@ final class ClusterWebsite {
     /// file.
     private static let refreshInterval = Duration.seconds(1)
 
-    /// How long after its last HTTP client the site keeps asking a silent peer, which is longer than
-    /// the usual interval between two scrapes.
+    /// How long after its last HTTP client the site keeps asking a silent peer, which is longer
+    /// than the usual interval between two scrapes.
     private static let silenceWatchTime = Duration.seconds(120)
 
     let client: ClusterClient

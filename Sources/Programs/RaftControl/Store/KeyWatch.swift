@@ -3,8 +3,8 @@ internal import Raft
 internal import RaftJSON
 internal import RaftStore
 
-/// Decides what `raftctl get --watch` prints after each attempt to read the watched key, and when it
-/// tries again.
+/// Decides what `raftctl get --watch` prints after each attempt to read the watched key, and when
+/// it tries again.
 ///
 /// It reports new values and the deletion of the key. It also reports when the store stops
 /// responding and when it recovers. It does no I/O itself.

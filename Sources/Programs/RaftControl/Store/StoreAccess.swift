@@ -40,7 +40,8 @@ extension CommandContext {
     /// The socket is used inside the service, where `RAFT_SOCKET` is set. Even there, datagrams are
     /// used if the user names a cluster, or passes `--term` or `--unfenced`.
     ///
-    /// A request ends after `timeout`, which is `storeTimeout` by default, or at the `interruption`.
+    /// A request ends after `timeout`, which is `storeTimeout` by default, or at the
+    /// `interruption`.
     func openStore(
         in environment: Environment = .inherited, timeout: Duration? = nil,
         interruption: Interruption? = nil

@@ -81,7 +81,8 @@ struct Keepalived {
         }
     }
 
-    /// Throws if keepalived still has a process, for example because something has started it again.
+    /// Throws if keepalived still has a process, for example because something has started it
+    /// again.
     func confirmHasEnded() throws {
         try rejectStrayProcesses()
         guard try isRunning() else { return }
@@ -112,8 +113,8 @@ struct Keepalived {
 
     /// Waits until keepalived reports that it is MASTER for every address.
     ///
-    /// Without `mustBeMaster`, it only has to know the addresses. A keepalived that writes no report
-    /// gets the usual time to become MASTER, and is then judged by `awaitAddresses` alone.
+    /// Without `mustBeMaster`, it only has to know the addresses. A keepalived that writes no
+    /// report gets the usual time to become MASTER, and is then judged by `awaitAddresses` alone.
     func awaitReadiness(
         for addresses: [FloatingAddress], mustBeMaster: Bool, _ signals: TerminationSignals?
     ) throws {
@@ -149,8 +150,8 @@ struct Keepalived {
 
     /// Waits until keepalived has added every address, after raft has let go.
     ///
-    /// Nobody serves meanwhile, so the wait is short unless keepalived reports that it is on its way,
-    /// or `mayBeSlow` says that it may first have to see the service again.
+    /// Nobody serves meanwhile, so the wait is short unless keepalived reports that it is on its
+    /// way, or `mayBeSlow` says that it may first have to see the service again.
     func awaitAddresses(_ addresses: [FloatingAddress], mayBeSlow: Bool) throws {
         let start = Instant.now
         // The addresses of raft have a lifetime, and those of keepalived have none.

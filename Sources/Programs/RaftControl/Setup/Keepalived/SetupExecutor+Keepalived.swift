@@ -25,7 +25,8 @@ extension SetupExecutor {
             && installation.configuredService == request.service.resolvingUnitAliases
     }
 
-    /// Runs `init --from-keepalived` for a cluster that exists, which leaves only keepalived to stop.
+    /// Runs `init --from-keepalived` for a cluster that exists, which leaves only keepalived to
+    /// stop.
     func retireKeepalived(for request: InitRequest) throws -> ExitStatus {
         let addresses = request.service.options.addresses
         var facts = try installation.readMachineFacts(cluster: request.name)
@@ -109,8 +110,8 @@ extension SetupExecutor {
 
     /// Waits until a peer holds the floating addresses and runs the service.
     ///
-    /// keepalived removes the addresses when it stops, and this machine's peer learns of that only a
-    /// moment later. So the kernel has to confirm its report.
+    /// keepalived removes the addresses when it stops, and this machine's peer learns of that only
+    /// a moment later. So the kernel has to confirm its report.
     func awaitClusterAddresses(_ addresses: [FloatingAddress]) throws {
         var context = context
         context.configurationPath = installation.paths.clusterFile

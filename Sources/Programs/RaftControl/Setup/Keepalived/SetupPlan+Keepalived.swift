@@ -33,8 +33,8 @@ extension SetupPlan {
 
     /// Returns the shell commands with which the undo of `init` brings keepalived back.
     ///
-    /// keepalived may track a unit, and the unit may listen at keepalived's address. So the units get
-    /// a try here, and the caller starts them again afterwards.
+    /// keepalived may track a unit, and the unit may listen at keepalived's address. So the units
+    /// get a try here, and the caller starts them again afterwards.
     static func commandsToRestoreKeepalived(on facts: MachineFacts) -> [String] {
         guard let keepalived = facts.keepalived else { return [] }
         let enabling = keepalived.isEnabled ? ["systemctl enable \(Keepalived.unit)"] : []
@@ -48,8 +48,8 @@ extension SetupPlan {
             + [startCommand(for: Keepalived.unit)] + enabling + waits
     }
 
-    /// Returns the plan of `raftctl init --from-keepalived` for a cluster that an earlier command has
-    /// completed.
+    /// Returns the plan of `raftctl init --from-keepalived` for a cluster that an earlier command
+    /// has completed.
     ///
     /// keepalived stops only if that cluster serves, and a failure leaves the cluster alone.
     static func retiringKeepalived(for service: ServiceDefinition, on facts: MachineFacts)
@@ -103,7 +103,8 @@ extension SetupPlan {
             undo: returningToRaft(addresses, gates: gates, keepalived, on: facts))
     }
 
-    /// Returns the undo of `leavingToKeepalived`, whose steps do no harm if the plan has failed early.
+    /// Returns the undo of `leavingToKeepalived`, whose steps do no harm if the plan has failed
+    /// early.
     private static func returningToRaft(
         _ addresses: [FloatingAddress], gates: [String], _ keepalived: Keepalived.Facts,
         on facts: MachineFacts

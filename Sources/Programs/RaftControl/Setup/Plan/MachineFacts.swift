@@ -122,7 +122,8 @@ struct MachineFacts {
     /// The units of `raftctl serve` for this cluster alone that run, or would start at boot.
     var serverUnits: [String] = []
 
-    /// The state of keepalived, which is `nil` unless the command hands addresses over from or to it.
+    /// The state of keepalived, which is `nil` unless the command hands addresses over from or to
+    /// it.
     var keepalived: Keepalived.Facts?
 
     var paths: SetupPaths { installedState.paths }
