@@ -9,21 +9,21 @@ import RaftJSON
 extension Benchmark {
     static let library = Benchmark(
         syntax: CommandSyntax(
-            "library", "how fast proposals through RaftPeer are",
+            "library", "how fast calls through RaftPeer are",
             explanation: """
-                Measures one proposal after the other, and the rate of 64 tasks, with three peers in
-                this process and a state machine that does nothing.
+                Measures proposals and reads, one after the other and from 64 tasks, with three
+                peers in this process and a state machine that does nothing.
                 """,
             flags: [.rounds, .bytes, .memory], excluding: [.peers, .raftd],
             examples: ["raftbench library --memory"]),
         minimumPeers: 3
     ) { options, progress in
-        try options.variants.map { try measureLibraryProposals($0, options, progress) }
+        try options.variants.map { try measureLibraryCalls($0, options, progress) }
     }
 }
 
-/// Measures the latency and the throughput of proposals made through the `RaftPeer` library.
-private func measureLibraryProposals(
+/// Measures the latency and the throughput of proposals and reads made through the `RaftPeer` library.
+private func measureLibraryCalls(
     _ variant: ClusterVariant, _ options: Options, _ progress: ProgressIndicator
 )
     throws
@@ -31,26 +31,39 @@ private func measureLibraryProposals(
 {
     let library = try InProcessCluster(options.clusterPlan(for: variant))
     defer { library.stop() }
-    var latencies: [Duration] = []
-    var rates: [Int] = []
+    var proposals = CallFigures()
+    var reads = CallFigures()
     try progress.runRounds(options.rounds) {
-        latencies += try library.measureProposals(ofSize: options.bytes, for: .milliseconds(100))
-        rates.append(
-            5
-                * (try library.measureProposals(
-                    ofSize: options.bytes, for: .milliseconds(200), tasks: 64
-                ).count))
+        try proposals.addRound(of: .propose(Array(repeating: 1, count: options.bytes)), on: library)
+        try reads.addRound(of: .read, on: library)
     }
-    let sample = DurationSample(latencies)
     return Report(lines: [
         "three peers in one process\(variant.titleSuffix)",
         "  a proposal of \(options.bytes) bytes, one after the other:",
-        "    \(sample.microsecondSummary)",
-        "  proposals a second, 64 at a time: \(rates.medianAndRange)",
+        "    \(proposals.sample.microsecondSummary)",
+        "  proposals a second, 64 at a time: \(proposals.rates.medianAndRange)",
+        "  a read, one after the other:",
+        "    \(reads.sample.microsecondSummary)",
+        "  reads a second, 64 at a time: \(reads.rates.medianAndRange)",
     ]) { json in
         json.write(variant.isInMemory, "isInMemory")
-        json.writeObject("proposal") { sample.write(to: &$0) }
-        json.write(UInt64(rates.median), "proposalsPerSecond")
+        json.writeObject("proposal") { proposals.sample.write(to: &$0) }
+        json.write(UInt64(proposals.rates.median), "proposalsPerSecond")
+        json.writeObject("read") { reads.sample.write(to: &$0) }
+        json.write(UInt64(reads.rates.median), "readsPerSecond")
+    }
+}
+
+/// The latencies of one kind of call from a single task, and its rates from 64 tasks.
+private struct CallFigures {
+    private var latencies: [Duration] = []
+    private(set) var rates: [Int] = []
+
+    var sample: DurationSample { DurationSample(latencies) }
+
+    mutating func addRound(of call: InProcessCluster.Call, on library: InProcessCluster) throws {
+        latencies += try library.measure(call, for: .milliseconds(100))
+        rates.append(5 * (try library.measure(call, for: .milliseconds(200), tasks: 64).count))
     }
 }
 
@@ -63,6 +76,11 @@ final class InProcessCluster {
         init?(snapshot: [UInt8]) {}
         func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] { [] }
         func snapshot() -> [UInt8] { [] }
+    }
+
+    enum Call {
+        case propose([UInt8])
+        case read
     }
 
     private let cluster: Cluster
@@ -80,26 +98,25 @@ final class InProcessCluster {
         runTasks = peers.map { peer in Task { try await peer.run() } }
     }
 
-    /// Keeps proposing commands of `bytes` bytes to the leader for `duration`, and returns the
-    /// latency of each proposal.
+    /// Keeps making a call on the leader for `duration`, and returns the latency of each call.
     ///
-    /// `tasks` is the number of concurrent proposers. Each of them waits for one proposal to
-    /// complete before it makes the next.
-    func measureProposals(ofSize bytes: Int, for duration: Duration, tasks: Int = 1) throws
-        -> [Duration]
-    {
+    /// `tasks` is the number of concurrent callers. Each of them waits for one call to complete
+    /// before it makes the next.
+    func measure(_ call: Call, for duration: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try runBlocking {
             try await peer.read { _ in }
             let end = Instant.now + duration
-            let command = [UInt8](repeating: 1, count: bytes)
             return try await withThrowingTaskGroup(of: [Duration].self) { group in
                 for _ in 0..<tasks {
                     group.addTask {
                         var latencies: [Duration] = []
                         while case let start = Instant.now, start < end {
-                            try await peer.propose(command)
+                            switch call {
+                            case .propose(let command): try await peer.propose(command)
+                            case .read: try await peer.read { _ in }
+                            }
                             latencies.append(.now - start)
                         }
                         return latencies

@@ -128,7 +128,8 @@ struct LogBenchmark {
         try progress.runRounds(rounds, "commands, round") {
             single += try HTTPClient.generateLoad(
                 [clients[0]], for: .milliseconds(100), writeRequests)
-            proposals += try library.measureProposals(ofSize: commandSize, for: .milliseconds(100))
+            proposals += try library.measure(
+                .propose(Array(repeating: 1, count: commandSize)), for: .milliseconds(100))
             let before = try processorTime()
             let (rate, count) = try HTTPClient.measureThroughput(
                 of: clients, for: .milliseconds(200), writeRequests)
