@@ -49,6 +49,14 @@ package struct CongestionWindow: Hashable, Sendable {
 
     private var deliveredSinceLoss = CongestionWindow.maximumSize
 
+    /// For how many more deliveries a full window should grow slowly, at first and after a queue.
+    private var cautiousDeliveries = CongestionWindow.firstCautiousDeliveries
+
+    private static let firstCautiousDeliveries = 32
+
+    /// The round trip from which a route counts as long, in microseconds.
+    private static let longRoute: Int64 = 30_000
+
     /// The interval after which an unused window is halved, because the link's capacity may have
     /// changed (RFC 7661).
     private static let halfLife = Duration.milliseconds(500)
@@ -136,15 +144,33 @@ package struct CongestionWindow: Hashable, Sendable {
         deliveredSinceLoss = min(deliveredSinceLoss + count, Self.maximumSize)
         let tolerated = Self.toleratedQueueDelay(beyond: base, timing)
         if queueDelay > tolerated {
+            cautiousDeliveries = Self.maximumSize
             // A stream that hardly uses its window has not caused the delay.
             let smallestSize = isHalfFull(with: inFlight) ? 1 : min(size, initialSize)
             size = max(size - Double(count) / 2, smallestSize)
         } else if inFlight >= wholeSize {
+            cautiousDeliveries = max(0, cautiousDeliveries - count)
             // A short delay may be just the time that the sender and the receiver need to process a
             // burst.
             let growth = mayDouble && queueDelay * 2 < tolerated ? Double(count) : Double(count) / 8
             size = min(size + growth, Double(Self.maximumSize))
         }
+    }
+
+    /// Shrinks the window if a queue, and not a loss, has made the sender repeat `count` datagrams.
+    mutating func recordLateDelivery(_ count: Int, _ timing: Timing) {
+        guard let base = baseRoundTrip, queueDelay > Self.toleratedQueueDelay(beyond: base, timing)
+        else { return }
+        recordDelivery(count, of: count, timing)
+    }
+
+    /// Whether a leader may double this window in one round trip.
+    ///
+    /// A traffic shaper with credit looks like a fast link. Suppose that it passes 30 datagrams at
+    /// once, and then one every 4 ms. Two windows that double to 32 would queue a heartbeat for
+    /// longer than the lease allows. On a long route, slow growth would cost too many round trips.
+    var isSafeToDouble: Bool {
+        cautiousDeliveries == 0 || size < initialSize || (baseRoundTrip ?? 0) >= Self.longRoute
     }
 
     /// Returns how much queueing delay is tolerated before the window shrinks, in microseconds.
@@ -155,7 +181,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// mistaken for a queue.
     package static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.renewalWindow - timing.heartbeatPeriod
-        return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
+        return min(max((slack.microseconds - base) / 3, 4_000), max(base, longRoute))
     }
 
     /// Records that a datagram was lost.
@@ -171,6 +197,7 @@ package struct CongestionWindow: Hashable, Sendable {
         size = initialSize
         baseRoundTrip = nil
         deliveredSinceLoss = Self.maximumSize
+        cautiousDeliveries = Self.firstCautiousDeliveries
         lastSendTime = .zero
         lastUseTime = .zero
         queueDelay = 0

@@ -67,7 +67,7 @@ struct FlowTests {
         #expect(outcomes[1] == [])
         #expect(outcomes[2] == [[2], [3]], "the rest of a burst leaves with it")
         #expect(outcomes.joined().count == 8)
-        #expect(sent(acknowledge(4, to: &leader)).count == 8)
+        #expect(sent(acknowledge(4, to: &leader)).count == 4, "at first, it grows only slowly")
         #expect(sent(leader.waitForDeadline()) == [[5]], "the window does not grow with time alone")
     }
 

@@ -83,6 +83,22 @@ struct LinkTests {
         #expect(cluster.minimumLeaseMargin > .zero)
     }
 
+    @Test(
+        "a leader keeps its lease behind a traffic shaper, which passes the first datagrams at once",
+        arguments: [3, 5], [16, 24, 32] as [Int64])
+    func shaper(peers: Int, kilobytes: Int64) {
+        for roundTrip: Int64 in [200, 20_000] {
+            let network = Network(
+                roundTrip: roundTrip, kilobitsPerSecond: 2_000, shaperCredit: kilobytes * 4_000)
+            var cluster = LinkedCluster(peers, network)
+            for count in [28, 28, 153, 153] {
+                cluster.commit(count)
+                cluster.run(for: .seconds(1))
+            }
+            #expect(cluster.minimumLeaseMargin > .zero, "with a round trip of \(roundTrip) us")
+        }
+    }
+
     @Test("a leader keeps its lease when writes resume on a link that became slow while idle")
     func slowerLink() {
         var cluster = LinkedCluster(3, Network())

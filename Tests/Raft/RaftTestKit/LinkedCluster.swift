@@ -15,6 +15,9 @@ struct LinkedCluster {
         var lostPerMille: UInt64 = 0
         var duplicatedPerMille: UInt64 = 0
         var flush: Int64 = 500
+        /// If set, all peers share one traffic shaper, which gives credit for this much idle time
+        /// and then lets datagrams pass at once.
+        var shaperCredit: Int64?
     }
 
     var network: Network
@@ -137,10 +140,12 @@ struct LinkedCluster {
             }
         }
         if payload > 0 { dataRequests += 1 }
-        let start = max(now, linkFree[peer])
-        guard (start - now).microseconds <= network.longestQueue else { return }
+        let link = network.shaperCredit == nil ? peer : 0
+        let credit = min(UInt64(network.shaperCredit ?? 0), now.microseconds)
+        let start = max(Instant(microseconds: now.microseconds - credit), linkFree[link])
+        guard (max(start, now) - now).microseconds <= network.longestQueue else { return }
         let bits = Int64(280 + payload * 4 / 3) * 8
-        linkFree[peer] = start + .microseconds(bits * 1_000 / network.kilobitsPerSecond)
+        linkFree[link] = start + .microseconds(bits * 1_000 / network.kilobitsPerSecond)
         let receiver = Int(envelope.to.number)
         guard !deaf.contains(receiver), generator.next() % 1_000 >= network.lostPerMille else {
             return
@@ -149,7 +154,7 @@ struct LinkedCluster {
             let delay = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
             schedule(
                 .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
-                for: receiver, at: linkFree[peer] + .microseconds(delay))
+                for: receiver, at: max(now, linkFree[link]) + .microseconds(delay))
         }
     }
 
