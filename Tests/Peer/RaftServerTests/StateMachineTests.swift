@@ -71,7 +71,11 @@ struct StateMachineTests {
         var leader = leader()
         let command = (0..<10_000).map { UInt8(truncatingIfNeeded: $0) }
         leader.take(.command(command, ticket: 3))
-        for _ in 0..<100 where leader.actions.responses.isEmpty { leader.replyAsPeers([2]) }
+        for _ in 0..<100 where leader.actions.responses.isEmpty {
+            // The rig answers only the last step's requests, so the leader may have to ask again.
+            if !leader.sent.contains(where: { $0.to == 2 }) { leader.pass(.milliseconds(10)) }
+            leader.replyAsPeers([2])
+        }
         #expect(leader.actions.responses.count == 1)
         #expect((leader.server.peer.stateMachine?.base as? CommandRecorder)?.commands == [command])
     }
