@@ -43,8 +43,8 @@ extension SetupExecutor {
         let lost = addresses.filter { !LocalNetwork().has($0) }
         guard !lost.isEmpty, installation.installedState.hasConfiguration else { return }
         context.console.printNotice(
-            "warning: keepalived also held \(lost.hostList), which no cluster has taken over; run "
-                + "init for a second cluster now, or go back with raftctl leave "
+            "warning: keepalived also held \(lost.hostList), which is now on no machine; run "
+                + "init with another name and --port for it, or go back with raftctl leave "
                 + "\(installation.paths.name) --undo --to-keepalived")
     }
 
