@@ -62,30 +62,60 @@ package struct StoreClient {
     ///
     /// - Throws: ``StoreExchange/ExchangeError``, or `SystemError` if a socket is no longer usable.
     package mutating func perform(_ operation: StoreExchange.Operation) throws -> StoreResponse {
-        var exchange = makeExchange(for: operation)
+        try perform(together: [operation])[0]
+    }
+
+    /// Performs operations at the same time, so that they take effect in any order.
+    ///
+    /// Each has a congestion window of its own, so the caller has to limit their total size.
+    package mutating func perform(together operations: [StoreExchange.Operation]) throws
+        -> [StoreResponse]
+    {
+        var exchanges = operations.map { makeExchange(for: $0) }
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.
         var searchTime = Instant.now + .milliseconds(400)
         defer {
-            leader = exchange.leader
-            link = exchange.link
-            position = exchange.nextPosition
+            leader = exchanges[0].leader
+            link = exchanges[0].link
+            position = exchanges[0].nextPosition
         }
         while true {
-            for request in exchange.takeDueDatagrams(at: .now) {
-                try client.transport.send(request)
+            for index in exchanges.indices {
+                for request in exchanges[index].takeDueDatagrams(at: .now) {
+                    try client.transport.send(request)
+                }
             }
-            if let result = exchange.result { return try result.get() }
+            let open = exchanges.indices.filter { exchanges[$0].result == nil }
+            guard let deadline = open.map({ exchanges[$0].deadline }).min() else {
+                return try Self.responses(of: exchanges.compactMap(\.result))
+            }
             let events = try client.transport.receiveEvents(
-                until: exchange.deadline, or: interruption.map { [$0.signals] } ?? [],
+                until: deadline, or: interruption.map { [$0.signals] } ?? [],
                 hangUpOf: interruption?.output)
             try interruption?.check()
-            for event in events { exchange.handle(event, at: .now) }
-            guard exchange.maySearchAgain else { continue }
-            if events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) }) {
-                exchange.searchAgain(among: client.configuration.peers.count, at: .now)
+            for index in open {
+                for event in events { exchanges[index].handle(event, at: .now) }
+            }
+            guard open.allSatisfy({ exchanges[$0].maySearchAgain }),
+                events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) })
+            else { continue }
+            for index in open {
+                exchanges[index].searchAgain(among: client.configuration.peers.count, at: .now)
             }
         }
+    }
+
+    /// Returns all responses, or throws the error that is true of the operations as a whole.
+    static func responses(of results: [Result<StoreResponse, StoreExchange.ExchangeError>]) throws
+        -> [StoreResponse]
+    {
+        let responses = results.compactMap { try? $0.get() }
+        // If only some have failed in one way, the caller must not hear that nothing was changed.
+        guard responses.count == results.count || results.allSatisfy({ $0 == results[0] }) else {
+            throw StoreExchange.ExchangeError.noAnswer(isUndecided: true)
+        }
+        return try results.map { try $0.get() }
     }
 
     private mutating func makeExchange(for operation: StoreExchange.Operation) -> StoreExchange {

@@ -105,7 +105,7 @@ struct ImportTests {
         _ = try StoreImport(lines: lines).write(to: local)
         local.requestsLeft = 1
         let problem = #expect(throws: StoreProblem.self) { try local.delete(prefix: "k") }
-        #expect(problem?.message == "busy; before that, 256 of 600 keys were deleted")
+        #expect(problem?.message == "busy; at least 256 of 600 keys were deleted")
         local.requestsLeft = 2
         #expect(try local.delete(prefix: "k") == 344)
         #expect(local.store.entries.isEmpty)

@@ -61,7 +61,7 @@ extension Command {
                 Removes KEY from the store. A key that does not exist is not an error, unless you
                 give --if-revision.
 
-                With --prefix, it removes all keys that begin with KEY, 256 at a time, and reports
+                With --prefix, it removes all keys that begin with KEY, in batches, and reports
                 on standard error how many it removed. If it is interrupted, you can run it again.
 
                 \(fencingHelp)
@@ -83,12 +83,12 @@ extension StoreAccess {
     /// says how many.
     func delete(prefix: StoreKey.Prefix) throws -> Int {
         let keys = try listKeys(withPrefix: prefix, hasValues: false).elements.map(\.key)
-        for start in stride(from: 0, to: keys.count, by: StoreLimits.requestParts) {
+        var count = 0
+        while count < keys.count {
             do {
-                _ = try change(
-                    if: [], keys[start...].prefix(StoreLimits.requestParts).map { .delete($0) })
-            } catch var problem as StoreProblem where start > 0 {
-                problem.message += "; before that, \(start) of \(keys.count) keys were deleted"
+                count += try deleteFirst(of: keys[count...])
+            } catch var problem as StoreProblem where count > 0 {
+                problem.message += "; at least \(count) of \(keys.count) keys were deleted"
                 throw problem
             }
         }

@@ -22,6 +22,8 @@ final class DatagramStore: StoreAccess {
     /// write while another peer leads.
     var isReadOnly = false
 
+    private var deletionPace = DeletionPace()
+
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
     init(
         _ client: ClusterClient, in term: Term?, timeout: Duration,
@@ -33,34 +35,49 @@ final class DatagramStore: StoreAccess {
     }
 
     func read(_ request: StoreRequest) throws -> StoreResponse {
-        try perform(.read(request), changing: nil)
+        try perform([.read(request)], changing: nil)[0]
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
+        try apply([StoreTransaction(term: term, conditions: conditions, changes: changes)])[0]
+    }
+
+    func deleteFirst(of keys: ArraySlice<StoreKey>) throws -> Int {
+        let group = deletionPace.nextGroup(of: keys)
+        let start = Instant.now
+        _ = try apply(group.map { StoreTransaction(term: term, changes: $0.map { .delete($0) }) })
+        deletionPace.record(group, confirmedAfter: .now - start)
+        return group.map(\.count).reduce(0, +)
+    }
+
+    /// Applies transactions in any order, and returns the store's revision after each.
+    private func apply(_ transactions: [StoreTransaction]) throws -> [LogIndex] {
         guard !isReadOnly else {
             throw StoreProblem(
                 .standby,
                 "nothing was changed: a standby that bypasses RAFT_SOCKET needs --term with the term "
                     + "that raftctl lead prints, or --unfenced")
         }
-        let transaction = StoreTransaction(term: term, conditions: conditions, changes: changes)
-        if let problem = transaction.problem { throw problem }
-        let response = try perform(
-            .change(in: term, if: conditions, changes), changing: changes.first?.key)
-        guard case .outcome(let outcome) = response else { throw StoreProblem.notUnderstood }
-        if case .done(let revision) = outcome { return revision }
-        throw outcome.problem ?? .notUnderstood
+        if let problem = transactions.compactMap(\.problem).first { throw problem }
+        let responses = try perform(
+            transactions.map { .change(in: term, if: $0.conditions, $0.changes) },
+            changing: transactions.first?.changes.first?.key)
+        return try responses.map { response in
+            guard case .outcome(let outcome) = response else { throw StoreProblem.notUnderstood }
+            if case .done(let revision) = outcome { return revision }
+            throw outcome.problem ?? .notUnderstood
+        }
     }
 
-    /// Performs one read or change, and turns a failure into an error that tells the user what to
-    /// do.
+    /// Performs reads or changes together, and turns a failure into an error that tells the user
+    /// what to do.
     ///
-    /// For a change, `key` is the first key that it affects. For a read, it is `nil`.
-    private func perform(_ operation: StoreExchange.Operation, changing key: StoreKey?) throws
-        -> StoreResponse
+    /// For changes, `key` is the first key that they affect. For reads, it is `nil`.
+    private func perform(_ operations: [StoreExchange.Operation], changing key: StoreKey?) throws
+        -> [StoreResponse]
     {
         do {
-            return try store.perform(operation)
+            return try store.perform(together: operations)
         } catch StoreExchange.ExchangeError.refused(.forbidden) {
             throw StoreProblem(
                 .forbidden,

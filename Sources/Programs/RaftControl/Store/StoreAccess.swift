@@ -16,6 +16,17 @@ protocol StoreAccess {
 
     /// Applies all changes atomically if all conditions are met, and returns the store's revision.
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex
+
+    /// Deletes as many of the first keys as this access can at once, and returns their number.
+    func deleteFirst(of keys: ArraySlice<StoreKey>) throws -> Int
+}
+
+extension StoreAccess {
+    func deleteFirst(of keys: ArraySlice<StoreKey>) throws -> Int {
+        let batch = keys.prefix(StoreLimits.requestParts)
+        _ = try change(if: [], batch.map { .delete($0) })
+        return batch.count
+    }
 }
 
 extension Flag {
