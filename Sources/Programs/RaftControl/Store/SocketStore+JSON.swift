@@ -28,30 +28,26 @@ extension ReceivedResponse {
     }
 }
 
-extension JSONValue {
-    /// The bytes in this JSON object's `value` field, or those decoded from Base64 in its `value64`
-    /// field.
-    ///
-    /// It is `nil` if neither field holds a valid value.
-    var storedValue: [UInt8]? {
-        self["value"]?.text.map { Array($0.utf8) }
-            ?? self["value64"]?.text.flatMap { Base64.decode($0) }
-    }
-}
-
 extension StoreListing {
     /// Parses the JSON body of a response that lists keys, or returns `nil` if it is not valid.
     init?(json: [UInt8]) {
-        guard let object = try? JSONParser.parseValue(json),
-            let revision = object["revision"]?.number,
-            case .list(let keys)? = object["keys"]
+        // A tree of `JSONValue` would slow down the export of a full store.
+        guard let document = try? JSONParser.parseDocument(json),
+            let revision = document.field("revision", of: .root).flatMap(document.number),
+            let keys = document.field("keys", of: .root).flatMap(document.elements)
         else { return nil }
         let elements = keys.compactMap { element -> Element? in
-            guard let key = element["key"]?.text.flatMap({ StoreKey($0) }),
-                let revision = element["revision"]?.number, let bytes = element["bytes"]?.number
+            func field(_ name: String) -> JSONDocument.ValueIndex? {
+                document.field(name, of: element)
+            }
+            guard let key = field("key").flatMap(document.text).flatMap({ StoreKey($0) }),
+                let revision = field("revision").flatMap(document.number),
+                let bytes = field("bytes").flatMap(document.number)
             else { return nil }
-            return Element(
-                key, LogIndex(revision), bytes: Int(clamping: bytes), value: element.storedValue)
+            let value =
+                field("value").flatMap(document.text).map { Array($0.utf8) }
+                ?? field("value64").flatMap(document.base64DecodedBytes)
+            return Element(key, LogIndex(revision), bytes: Int(clamping: bytes), value: value)
         }
         guard elements.count == keys.count else { return nil }
         self.init(revision: LogIndex(revision), elements: elements)
