@@ -92,6 +92,13 @@ final class DatagramStore: StoreAccess {
             guard isUndecided else {
                 throw try diagnoseTimeout(key == nil ? "no answer" : "nothing was changed")
             }
+            // No single key shows which of several changes have taken effect.
+            guard operations.count == 1 else {
+                throw StoreProblem(
+                    .unknown,
+                    "not all changes were confirmed within \(store.timeout.inWords); run the command again"
+                ).appendingCause(store.client.diagnoseStalledStore())
+            }
             let get = store.client.configuration.raftctl("get", key.map { "\($0)" } ?? "KEY")
             throw StoreProblem(
                 .unknown,
