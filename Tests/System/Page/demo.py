@@ -116,6 +116,9 @@ def watches(demo, events, browser):
                          f"(line) => line.text.startsWith('leads term {term},')))")
         check(failed != leader, f"peer {failed} has failed and leads")
         print(f"{count + 1}: peer {failed} fails, and the page shows peer {leader} in term {term}")
+    # The demo pauses before its last round, and ends too soon after it for a look at the headline.
+    if browser:
+        browser.wait(f"document.getElementById('headline').innerText.startsWith('Peer {leader} leads')")
     # On a busy machine, an election timeout may overtake a guard now and then.
     check(any(announced), f"a guard announces a kill:\n{''.join(demo.lines)}")
     return demo.until(r"Killed three leaders and froze one")
@@ -157,9 +160,6 @@ def main():
         watches(demo, events, browser)
         terms = [term for term, _ in events.leaders]
         check(terms == sorted(set(terms)) and len(terms) >= 5, f"five leaders: {events.leaders}")
-        if browser:
-            status = "document.getElementById('headline').innerText"
-            browser.wait(f"{status}.startsWith('Peer {events.leaders[-1][1]} leads')")
         demo.process.stdout.read()
         check(demo.process.wait(60) == 0, f"it ends well:\n{''.join(demo.lines)}")
         events.join(20)
