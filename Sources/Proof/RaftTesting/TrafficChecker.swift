@@ -66,7 +66,7 @@ package struct TrafficChecker: Sendable {
         // A vote request or a probe may be sent before the sender has saved its term and vote. If
         // the process then dies, it is allowed to forget them.
         guard let message = datagram.message, message.kind != .request else { return }
-        // So may a granted pre-vote, which therefore also overtakes replies that wait for the disk.
+        // A granted pre-vote is also sent at once, so it can overtake a reply of an earlier term.
         if message.grantsPreVote { return }
         if case .requestVoteReply(let reply) = message, reply.isGranted, !reply.isPreVote {
             recordVote(for: to, by: from, in: reply.term, at: datagram.arrivalTime)

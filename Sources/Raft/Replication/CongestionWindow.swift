@@ -168,7 +168,10 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// A traffic shaper with credit looks like a fast link. Suppose that it passes 30 datagrams at
     /// once, and then one every 4 ms. Two windows that double to 32 would queue a heartbeat for
-    /// longer than the lease allows. On a long route, slow growth would cost too many round trips.
+    /// longer than the lease allows.
+    ///
+    /// A window below its initial size is too small for that. On a long route, slow growth would
+    /// cost too many round trips.
     var isSafeToDouble: Bool {
         cautiousDeliveries == 0 || size < initialSize || (baseRoundTrip ?? 0) >= Self.longRoute
     }

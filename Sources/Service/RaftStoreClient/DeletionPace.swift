@@ -19,7 +19,7 @@ package struct DeletionPace: Sendable {
 
     package init() {}
 
-    /// Returns the requests for the first of these keys, of which there is at least one.
+    /// Returns the batches to send next, which is at least one unless no keys are left.
     package func nextGroup(of keys: ArraySlice<StoreKey>) -> [ArraySlice<StoreKey>] {
         var group: [ArraySlice<StoreKey>] = []
         var rest = keys
@@ -35,6 +35,8 @@ package struct DeletionPace: Sendable {
     }
 
     /// Adjusts the pace to the time that a group has taken.
+    ///
+    /// The factor is above two, so that a second batch fits even if its keys are a little longer.
     package mutating func record(_ group: [ArraySlice<StoreKey>], confirmedAfter time: Duration) {
         let bytes = group.map(Self.bytes).reduce(0, +)
         allowedBytes = time < Self.quickTime ? min(bytes * 5 / 2, Self.maximumBytes) : bytes / 2

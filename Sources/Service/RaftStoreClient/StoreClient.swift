@@ -8,7 +8,7 @@ internal import RaftWire
 /// A blocking client that reads and changes the key-value store of a cluster, and finds the leader
 /// by itself.
 ///
-/// `raftctl` uses this client to reach the store by datagram. Each call runs one ``StoreExchange``,
+/// `raftctl` uses this client to reach the store by datagram. Each operation is a ``StoreExchange``,
 /// which decides what to send and when to retry, while this type sends and receives the datagrams.
 /// The client remembers the leader, the link and the log position from one call to the next. A
 /// call succeeds only when it has its outcome, so the batches of an import take effect in order.
@@ -46,7 +46,7 @@ package struct StoreClient {
 
     /// Sends a read-only request to the leader, and returns its response.
     package mutating func read(_ request: StoreRequest) throws -> StoreResponse {
-        try perform(.read(request))
+        try perform(together: [.read(request)])[0]
     }
 
     /// Applies the changes at most once, provided that the conditions hold.
@@ -55,19 +55,16 @@ package struct StoreClient {
     package mutating func applyChanges(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
     ) throws -> StoreResponse {
-        try perform(.change(in: term, if: conditions, changes))
+        try perform(together: [.change(in: term, if: conditions, changes)])[0]
     }
 
-    /// Performs a read or a change, retrying until the leader responds or the timeout expires.
+    /// Performs reads or changes, retrying until the leader responds or the timeout expires.
     ///
+    /// The operations take effect in any order, but the responses have the order of `operations`.
+    /// Each operation has its own congestion window, so the caller has to limit their total size.
+    ///
+    /// - Precondition: `operations` is not empty.
     /// - Throws: ``StoreExchange/ExchangeError``, or `SystemError` if a socket is no longer usable.
-    package mutating func perform(_ operation: StoreExchange.Operation) throws -> StoreResponse {
-        try perform(together: [operation])[0]
-    }
-
-    /// Performs operations at the same time, so that they take effect in any order.
-    ///
-    /// Each has a congestion window of its own, so the caller has to limit their total size.
     package mutating func perform(together operations: [StoreExchange.Operation]) throws
         -> [StoreResponse]
     {
@@ -107,11 +104,13 @@ package struct StoreClient {
     }
 
     /// Returns all responses, or throws the error that is true of the operations as a whole.
+    ///
+    /// Suppose that one deletion was confirmed, and another was never sent. The second one's error
+    /// would tell the user that nothing was changed, so mixed results count as undecided.
     static func responses(of results: [Result<StoreResponse, StoreExchange.ExchangeError>]) throws
         -> [StoreResponse]
     {
         let responses = results.compactMap { try? $0.get() }
-        // If only some have failed in one way, the caller must not hear that nothing was changed.
         guard responses.count == results.count || results.allSatisfy({ $0 == results[0] }) else {
             throw StoreExchange.ExchangeError.noAnswer(isUndecided: true)
         }

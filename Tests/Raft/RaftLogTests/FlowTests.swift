@@ -57,7 +57,7 @@ struct FlowTests {
     }
 
     @Test(
-        "a leader sends full datagrams at once, within a congestion window that grows with each acknowledgement"
+        "a leader sends full datagrams at once, within a congestion window that acknowledgements free"
     )
     func window() {
         var leader = leader()
@@ -69,6 +69,19 @@ struct FlowTests {
         #expect(outcomes.joined().count == 8)
         #expect(sent(acknowledge(4, to: &leader)).count == 4, "at first, it grows only slowly")
         #expect(sent(leader.waitForDeadline()) == [[5]], "the window does not grow with time alone")
+    }
+
+    @Test("a new leader's window grows by an eighth for its first 32 requests, and then doubles")
+    func growth() {
+        var leader = leader()
+        let command = [UInt8](repeating: 7, count: 300)
+        var requests = (1...100).flatMap { _ in sent(leader.step(.proposed(command: command))) }
+        var sizes = [requests.count]
+        while sizes.count < 6, let last = requests.last?.last {
+            requests = sent(acknowledge(last, to: &leader))
+            sizes.append(requests.count)
+        }
+        #expect(sizes == [8, 9, 10, 11, 12, 24])
     }
 
     @Test(

@@ -83,20 +83,34 @@ struct LinkTests {
         #expect(cluster.minimumLeaseMargin > .zero)
     }
 
+    /// Commits two batches and two values of 64 KiB, with pauses in which a shaper gains credit.
+    private func leaseMarginOfImport(peers: Int, _ network: Network) -> Duration {
+        var cluster = LinkedCluster(peers, network)
+        for count in [28, 28, 153, 153] {
+            cluster.commit(count)
+            cluster.run(for: .seconds(1))
+        }
+        return cluster.minimumLeaseMargin
+    }
+
     @Test(
         "a leader keeps its lease behind a traffic shaper, which passes the first datagrams at once",
         arguments: [3, 5], [16, 24, 32] as [Int64])
     func shaper(peers: Int, kilobytes: Int64) {
-        for roundTrip: Int64 in [200, 20_000] {
+        for (kilobits, roundTrip) in [(2_000, 200), (2_000, 20_000), (1_000, 200)]
+            as [(Int64, Int64)]
+        {
+            let credit = kilobytes * 8_000_000 / kilobits
             let network = Network(
-                roundTrip: roundTrip, kilobitsPerSecond: 2_000, shaperCredit: kilobytes * 4_000)
-            var cluster = LinkedCluster(peers, network)
-            for count in [28, 28, 153, 153] {
-                cluster.commit(count)
-                cluster.run(for: .seconds(1))
-            }
-            #expect(cluster.minimumLeaseMargin > .zero, "with a round trip of \(roundTrip) us")
+                roundTrip: roundTrip, kilobitsPerSecond: kilobits, shaperCredit: credit)
+            #expect(leaseMarginOfImport(peers: peers, network) > .zero, "\(network)")
         }
+    }
+
+    @Test("a leader that resends into a queue shrinks its window, and keeps its lease")
+    func resendIntoQueue() {
+        let network = Network(kilobitsPerSecond: 1_000, shaperCredit: 0)
+        #expect(leaseMarginOfImport(peers: 5, network) > .zero)
     }
 
     @Test("a leader keeps its lease when writes resume on a link that became slow while idle")

@@ -35,6 +35,17 @@ struct DeletionPaceTests {
         #expect(Set(groupSizes(keyBytes: 200, milliseconds: 5)) == [1])
     }
 
+    @Test("a slow confirmation halves the next group")
+    func slowAfterQuick() {
+        let keys = (10_000..<14_000).compactMap { StoreKey("jobs/\($0)") }[...]
+        var pace = DeletionPace()
+        let sizes = [5, 5, 40, 40].map { (milliseconds: Int) in
+            pace.record(pace.nextGroup(of: keys), confirmedAfter: .milliseconds(milliseconds))
+            return pace.nextGroup(of: keys).count
+        }
+        #expect(sizes == [2, 5, 2, 1])
+    }
+
     @Test("if only some requests have failed, the outcome counts as unknown")
     func partialFailure() {
         typealias Failure = StoreExchange.ExchangeError

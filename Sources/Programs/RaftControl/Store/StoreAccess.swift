@@ -17,7 +17,7 @@ protocol StoreAccess {
     /// Applies all changes atomically if all conditions are met, and returns the store's revision.
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex
 
-    /// Deletes as many of the first keys as this access can at once, and returns their number.
+    /// Deletes one or more batches from the start of `keys`, and returns how many keys they held.
     func deleteFirst(of keys: ArraySlice<StoreKey>) throws -> Int
 }
 

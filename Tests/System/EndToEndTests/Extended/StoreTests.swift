@@ -213,6 +213,21 @@ extension RealProcesses {
             #expect(Instant.now - begun < .seconds(5))
         }
 
+        @Test("operations that are performed together each get their own response")
+        func together() throws {
+            let cluster = try startedCluster(3)
+            _ = try cluster.waitForLeader()
+            var store = StoreClient(try ClusterClient(cluster.configuration), timeout: .seconds(10))
+            let keys = try (0..<5).map { try StoreKey(checking: Array("\($0)".utf8)) }
+            _ = try store.perform(
+                together: keys.map { .change(in: nil, if: [], [.put($0, value: $0.bytes)]) })
+            let responses = try store.perform(together: keys.map { .read(.value($0, unless: nil)) })
+            let values = responses.map { response -> [UInt8]? in
+                if case .value(let entry) = response { entry?.value } else { nil }
+            }
+            #expect(values == keys.map(\.bytes))
+        }
+
         @Test(
             "raftctl put exits with status 77 if --term is outdated, and with 75 if there is no majority"
         )
