@@ -109,7 +109,8 @@ struct MissedChangeTests {
         let files = try files(version, of: part)
         report.serviceDigest = files.service.digest
         report.configuration = try files.configuration(at: SetupPaths(name: "demo")).digest
-        report.version = ProgramSyntax.version
+        // The check must also work during a rolling upgrade.
+        report.version = id == NodeID(1) ? ProgramSyntax.version : "0.10.0"
         report.mayBootstrap = part == .bootstrap && version > 0
         report.acceptsUnsigned = part == .unsigned && version > 0
         report.key = SharedPart.signingKey.digest(of: files).map { String($0.suffix(8)) }

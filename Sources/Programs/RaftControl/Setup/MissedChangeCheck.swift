@@ -37,10 +37,7 @@ enum SharedPart: String, CaseIterable {
         case .clusterFile: digest(of: report.configuration)
         case .signingKey: labelled(report.key)
         case .bootstrap: report.isShortened ? nil : labelled("\(report.mayBootstrap)")
-        case .unsigned:
-            // A peer of another version may not report this setting.
-            report.key == nil || report.version != ProgramSyntax.version
-                ? nil : labelled("\(report.acceptsUnsigned)")
+        case .unsigned: report.key == nil ? nil : labelled("\(report.acceptsUnsigned)")
         }
     }
 
