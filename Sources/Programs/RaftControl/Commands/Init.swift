@@ -96,36 +96,71 @@ extension Command {
                 "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --from-keepalived",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
-    ) { baseContext in
+    ) { context in
+        var initialization = try Initialization(context)
+        return try initialization.run()
+    }
+}
+
+/// One run of `raftctl init`, divided into its stages.
+private struct Initialization {
+    private let request: InitRequest
+    private let interruptions: InterruptionMonitor
+    private var executor: SetupExecutor
+
+    private var context: CommandContext { executor.context }
+    private var installation: Installation { executor.installation }
+    private var isFromKeepalived: Bool { context.arguments.has(.fromKeepalived) }
+
+    init(_ baseContext: CommandContext) throws {
         var context = baseContext
-        let isFromKeepalived = context.arguments.has(.fromKeepalived)
-        if isFromKeepalived { context.console.outliveTerminal() }
-        let request = try InitRequest(context.arguments)
+        if context.arguments.has(.fromKeepalived) { context.console.outliveTerminal() }
+        request = try InitRequest(context.arguments)
         let installation = try Installation(request.name, for: "init", isDryRun: context.isDryRun)
-        let interruptions = try InterruptionMonitor()
-        var executor = SetupExecutor(
+        interruptions = try InterruptionMonitor()
+        executor = SetupExecutor(
             installation: installation, context: context, interruptionMonitor: interruptions)
-        if installation.installedState.hasUnfinishedInit {
-            let facts = try installation.readMachineFacts(cluster: request.name)
-            let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
-            if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
-            try executor.run(undo)
-            if context.isDryRun {
-                try request.makeValidatedSetup(on: installation).rejectUnsupportedUnits()
-                context.console.printNotice(
-                    "init would first undo an unfinished init, and then begin again")
-                return try context.reportDryRun(undo, installation.paths)
-            }
-        }
+    }
+
+    mutating func run() throws -> ExitStatus {
+        if let status = try undoUnfinishedInit() { return status }
         if isFromKeepalived {
             try executor.keepalived.confirmCanBeRetired()
             if executor.hasCompleted(request) { return try executor.retireKeepalived(for: request) }
         }
+        let setup = try checkThisMachine()
+        executor.reservation = try setup.reservePortAndProbeOtherMachines(
+            isForced: context.arguments.has(.force))
+        if isFromKeepalived {
+            try executor.keepalived.confirmHoldsAny(of: setup.service.options.addresses)
+        }
+        printWarnings(of: setup)
+        try tryHealthCheck(of: setup)
+        return try createCluster(setup)
+    }
+
+    /// Undoes an earlier `init` that was interrupted, if there is one.
+    ///
+    /// - Returns: The exit status of a dry run, which cannot go on because it has undone nothing.
+    private func undoUnfinishedInit() throws -> ExitStatus? {
+        guard installation.installedState.hasUnfinishedInit else { return nil }
+        let facts = try installation.readMachineFacts(cluster: request.name)
+        let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
+        if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
+        try executor.run(undo)
+        guard context.isDryRun else { return nil }
+        try request.makeValidatedSetup(on: installation).rejectUnsupportedUnits()
+        context.console.printNotice(
+            "init would first undo an unfinished init, and then begin again")
+        return try context.reportDryRun(undo, installation.paths)
+    }
+
+    /// Throws if this machine cannot run the cluster and its service, or could not do so safely.
+    private func checkThisMachine() throws -> ValidatedSetup {
         if let blocker = installation.installedState.reasonToRefuseInit {
             throw CommandError(blocker)
         }
         let setup = try request.makeValidatedSetup(on: installation)
-        let id = setup.id
         let addresses = setup.service.options.addresses
         try setup.rejectUnsupportedUnits()
         try setup.rejectCheckThatFindsPeer(installation.paths)
@@ -135,13 +170,19 @@ extension Command {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
-        executor.reservation = try setup.reservePortAndProbeOtherMachines(
-            isForced: context.arguments.has(.force))
-        if isFromKeepalived { try executor.keepalived.confirmHoldsAny(of: addresses) }
+        return setup
+    }
+
+    private func printWarnings(of setup: ValidatedSetup) {
+        let addresses = setup.service.options.addresses
         let expected = isFromKeepalived ? addresses.map(\.takeoverWarning) : []
         for warning in setup.warnings where !expected.contains(warning) {
             context.console.printNotice("warning: \(warning)")
         }
+    }
+
+    /// Throws if the service runs here and fails its new health check.
+    private func tryHealthCheck(of setup: ValidatedSetup) throws {
         var trial = try installation.gatherTrialInputs(for: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
@@ -156,7 +197,7 @@ extension Command {
                     + "machine \(setup.service.kind.keeps), init undoes its changes")
         case .run:
             let failure = try installation.runHealthCheck(
-                of: setup.service, id: id, in: setup.configuration, nil)
+                of: setup.service, id: setup.id, in: setup.configuration, nil)
             try interruptions.throwIfInterrupted()
             if let failure {
                 throw HealthCheckTrial.failedTrialError(
@@ -164,6 +205,11 @@ extension Command {
                     ifTooEarly: setup.service.adviceAfterFailedCheck(cluster: request.name))
             }
         }
+    }
+
+    /// Builds the plan and carries it out, or only prints it in a dry run.
+    private func createCluster(_ setup: ValidatedSetup) throws -> ExitStatus {
+        let addresses = setup.service.options.addresses
         var facts = try installation.readMachineFacts(for: setup)
         if isFromKeepalived { facts.keepalived = try executor.keepalived.readFacts(for: addresses) }
         let stopsKeepalived = isFromKeepalived && !context.isDryRun
@@ -174,6 +220,12 @@ extension Command {
         try interruptions.throwIfInterrupted()
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
+        printWarningsAfterStart(of: setup, on: facts)
+        try printSummary(ownID: setup.id)
+        return .done
+    }
+
+    private func printWarningsAfterStart(of setup: ValidatedSetup, on facts: MachineFacts) {
         // A unit that was stopped before shows only now where its processes run.
         let escapes = setup.units.compactMap {
             try? InstalledUnit($0).escapedProcessWarning(cleanup: setup.service.options.cleanup)
@@ -185,6 +237,10 @@ extension Command {
             context.console.printNotice(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
+    }
+
+    /// Describes the new cluster, and prints the commands that add the other machines.
+    private func printSummary(ownID id: NodeID) throws {
         try context.console.write(
             lines: [
                 request.timingSummary, request.service.healthCheckScopeNotice,
@@ -197,7 +253,6 @@ extension Command {
         try context.console.write(
             lines: ["This machine \(subject) \(request.name), as peer \(id). Next, run:", ""]
                 + request.nextCommands(ownID: id).map { "  \($0)" })
-        return .done
     }
 }
 
