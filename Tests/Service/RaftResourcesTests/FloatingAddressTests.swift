@@ -141,6 +141,51 @@ struct FloatingAddressTests {
         }
     }
 
+    @Test("an IPv6 address that another program has added leaves its network's route as it is")
+    func adoptedIPv6Address() async {
+        await #expect(processExitsWith: .success) { try Self.checkAdoptedIPv6Address() }
+    }
+
+    private static func checkAdoptedIPv6Address() throws {
+        let cases: [(others: [String], given: String, route: String)] = [
+            (["fd00::1/64"], "fd00::99/64", "metric 256 pref"),
+            (["fd00::1/64 valid_lft 900 preferred_lft 900"], "fd00::99", "256 expires [89]..sec"),
+            ([], "fd00::99/64%eth0", "expires [12]sec"), ([], "fd00::99%eth0", "expires [12]sec"),
+        ]
+        for (others, given, route) in cases {
+            let machine = try machine(eth0: others + ["fd00::99/64"])
+            let driver = try FloatingAddressDriver([floating(given)], announces: false)
+            #expect(driver.addOrRenew() == .addressHeld(isNew: true))
+            #expect(throws: Never.self, "\(given) beside \(others)") {
+                try machine.shell("ip -6 route show fd00::/64 | grep -q '\(route)'")
+            }
+        }
+    }
+
+    @Test(
+        "the machine's own IPv4 address outlasts a floating address that was there first",
+        arguments: [false, true])
+    func primaryAddress(isAdopted: Bool) async {
+        await #expect(processExitsWith: .success) { [isAdopted = isAdopted as Bool] in
+            let machine = try Self.machine(eth0: ["10.0.1.99/24", "10.0.1.1/24"])
+            try machine.shell(Self.withoutPromotion)
+            let driver = try FloatingAddressDriver([Self.floating("10.0.1.99")], announces: false)
+            if isAdopted {
+                #expect(driver.addOrRenew() == .addressHeld(isNew: true))
+                try machine.ip(["address delete 10.0.1.99/24 dev eth0"])
+            } else {
+                driver.release()
+            }
+            #expect(try Self.assigned() == ["10.0.1.1/24%eth0"])
+        }
+    }
+
+    /// A new network namespace inherits this setting from the host, where systemd turns it on.
+    private static let withoutPromotion = """
+        mkdir /run/proc && mount -t proc proc /run/proc && cd /run/proc/sys/net/ipv4/conf &&
+        echo 0 >all/promote_secondaries && echo 0 >eth0/promote_secondaries
+        """
+
     @Test("a probe finds the neighbour that has an address, and an announcement reaches it")
     func neighbours() async {
         await #expect(processExitsWith: .success) { try Self.checkNeighbours() }

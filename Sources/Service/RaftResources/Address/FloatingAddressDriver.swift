@@ -110,18 +110,31 @@ package final class FloatingAddressDriver {
         let prefix = known?.prefix ?? max(placement.prefix, last?.address.prefix ?? 0)
         let address = InterfaceAddress(
             floating.address, prefix: prefix, on: index, isPermanent: false)
+        if let known { protectSecondaries(of: known, in: pass.network) }
         try addAddress(address, to: placement.interface)
         // The address may bring the network of those that follow.
         if known == nil { pass.network.insert(address) }
-        if placement.prefix < prefix {
+        // An IPv4 address brings the route for its own prefix, and an IPv6 address brings none.
+        if placement.prefix < prefix || pass.network.needsRoute(for: address) {
             // This fails while the interface is down, which `raftd` reports separately.
             try? routing.addRoute(
-                from: address, prefix: placement.prefix, forSeconds: GuardPlan.addressLifetime)
+                from: address, prefix: min(placement.prefix, prefix),
+                forSeconds: GuardPlan.addressLifetime)
         }
         pass.added.append((address, placement))
         // If the interface has changed, for example by regaining its carrier, the neighbours may
         // have missed the announcements.
         if known == nil || last?.placement.interface != placement.interface { pass.isNew = true }
+    }
+
+    /// Keeps the machine's other addresses from disappearing together with this one.
+    ///
+    /// Suppose that keepalived has added 10.0.1.99/24 before DHCP adds 10.0.1.11/24. The machine's
+    /// own address is then a secondary one, and would end when 10.0.1.99 expires or is removed.
+    private func protectSecondaries(of address: InterfaceAddress, in network: LocalNetwork) {
+        if network.hasSecondaries(address) {
+            try? routing.promoteSecondaries(on: address.interface)
+        }
     }
 
     private func addAddress(
@@ -169,7 +182,9 @@ package final class FloatingAddressDriver {
                 let isOwn =
                     !found.isPermanent
                     || (try? network.placement(of: floating))?.interface.index == found.interface
-                if isOwn { try? routing.remove(found) }
+                guard isOwn else { continue }
+                protectSecondaries(of: found, in: network)
+                try? routing.remove(found)
             }
         }
     }

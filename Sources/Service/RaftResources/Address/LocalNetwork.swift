@@ -98,6 +98,31 @@ package final class LocalNetwork {
         return peers.contains(where: own.networkContains) || own.isPermanent && !hasOtherAddress
     }
 
+    // MARK: What an address shares with others
+
+    /// Returns whether an IPv6 address has a subnet to which no permanent address brings a route.
+    func needsRoute(for assigned: InterfaceAddress) -> Bool {
+        assigned.address.family == .ipv6 && assigned.prefix < 128
+            && !sharingSubnet(with: assigned).contains {
+                $0.isPermanent && $0.address != assigned.address
+            }
+    }
+
+    /// Returns whether an IPv4 address is the primary one of several in its subnet.
+    func hasSecondaries(_ assigned: InterfaceAddress) -> Bool {
+        guard assigned.address.family == .ipv4 else { return false }
+        // The kernel lists the primary address first.
+        let sharing = sharingSubnet(with: assigned)
+        return sharing.first == assigned && sharing.count > 1
+    }
+
+    /// Returns the addresses that have the same subnet and interface, including the given one.
+    private func sharingSubnet(with assigned: InterfaceAddress) -> some Collection<InterfaceAddress>
+    {
+        bySubnet[Subnet(of: assigned.address, prefix: assigned.prefix), default: []].lazy
+            .filter { $0.interface == assigned.interface }
+    }
+
     // MARK: The kernel's lists
 
     /// Looks up an interface by its name, or by its index if `name` is `nil`.

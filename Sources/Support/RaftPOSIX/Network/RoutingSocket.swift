@@ -15,7 +15,8 @@ package final class RoutingSocket {
     /// `RTM_`.
     private enum MessageType: UInt16 {
         case outcome = 2, done = 3
-        case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22, newRoute = 24
+        case getLink = 18, setLink = 19
+        case newAddress = 20, deleteAddress = 21, getAddress = 22, newRoute = 24
     }
 
     /// The flags of a netlink request.
@@ -31,6 +32,7 @@ package final class RoutingSocket {
         static let hardwareAddress: UInt16 = 1, name: UInt16 = 3, carrierChanges: UInt16 = 35
         static let destination: UInt16 = 1, interface: UInt16 = 4, metric: UInt16 = 6
         static let source: UInt16 = 7, expiry: UInt16 = 23
+        static let families: UInt16 = 26, settings: UInt16 = 1, promoteSecondaries: UInt16 = 20
     }
 
     /// The address flags `IFA_F_NODAD`, which skips duplicate address detection, and
@@ -103,14 +105,15 @@ package final class RoutingSocket {
     /// the address exists.
     ///
     /// An IPv6 address is usable immediately, and is never preferred as the source address of
-    /// outgoing traffic.
+    /// outgoing traffic. It brings no route, because the kernel has only one such route for all
+    /// addresses in a subnet. That route would get this lifetime, and the machine would then lose
+    /// its own network.
     package func add(_ address: InterfaceAddress, forSeconds lifetime: UInt32) throws(SystemError) {
         let isIPv6 = address.address.family == .ipv6
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
         var body = Self.addressMessageBody(
             for: address, flags: isIPv6 ? Self.noDuplicateDetection : 0)
-        if isIPv6, address.prefix == 128 {
-            // A route to the address itself is useless, and each route slows every removal down.
+        if isIPv6 {
             let flags = UInt32(Self.noDuplicateDetection) | Self.noPrefixRoute
             body += Self.encodeAttribute(AttributeType.flags, flags.hostOrder)
         }
@@ -155,6 +158,19 @@ package final class RoutingSocket {
         } catch {
             guard [.addressNotAvailable, .noSuchDevice].contains(error.number) else { throw error }
         }
+    }
+
+    /// Turns on the setting `promote_secondaries` of an interface.
+    ///
+    /// Without it, the kernel removes all IPv4 addresses of a subnet together with the first one.
+    package func promoteSecondaries(on interface: UInt32) throws(SystemError) {
+        let header: [UInt8] = [0, 0, 0, 0] + interface.hostOrder + [0, 0, 0, 0, 0, 0, 0, 0]
+        let path = [
+            AttributeType.families, UInt16(AF_INET), AttributeType.settings,
+            AttributeType.promoteSecondaries,
+        ]
+        let nested = path.reversed().reduce(UInt32(1).hostOrder) { Self.encodeAttribute($1, $0) }
+        _ = try sendNetlinkRequest(.setLink, .single, header + nested)
     }
 
     /// Whether this process has permission to change addresses, which requires `CAP_NET_ADMIN`.
