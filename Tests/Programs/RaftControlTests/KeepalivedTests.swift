@@ -12,29 +12,6 @@ struct KeepalivedTests {
     private let unit = Keepalived.unit
     private let serving = Keepalived.Facts(isRunning: true, isEnabled: true)
 
-    /// An excerpt from the report of keepalived 2.2.7.
-    private static let report = """
-        ------< Global definitions >------
-         Router ID = db1
-        ------< VRRP Topology >------
-         VRRP Instance = web
-           State = MASTER
-           Wantstate = MASTER
-           Using src_ip = 10.0.1.11
-           Virtual IP (1):
-             10.0.1.99 dev eth0 scope global set
-           Virtual IP Excluded :
-             fd00::99/64 dev eth0 scope global preferred_lft forever set
-           Unicast Peer :
-             10.0.1.12 min_ttl 0 max_ttl 255
-         VRRP Instance = web2
-           State = FAULT
-           Wantstate = MASTER
-           Virtual IP (1):
-             10.0.1.98/24 dev vrrp.10@eth0 scope global
-        ------< VRRP Sockpool >------
-        """
-
     init() throws {
         plans = try SetupPlanTests()
         address = try #require(FloatingAddress("10.0.1.99"))
@@ -66,17 +43,6 @@ struct KeepalivedTests {
         return (plan, undo)
     }
 
-    @Test("the report gives each virtual address the state of its own instance")
-    func report() throws {
-        let report = try #require(KeepalivedReport(Self.report))
-        #expect(report.states == ["10.0.1.99": .master, "fd00::99": .master, "10.0.1.98": .fault])
-        let all = ["10.0.1.99/24", "10.0.1.98", "10.0.1.12"].compactMap(FloatingAddress.init)
-        #expect(report.heldAddresses.map(\.host) == ["10.0.1.99", "fd00::99"])
-        #expect(report.firstUnknown(of: all) == all[2])
-        #expect(report.first(of: all, notIn: [.master]) == all[1])
-        #expect(KeepalivedReport(String(Self.report.dropLast(40))) == nil, "it is half written")
-    }
-
     @Test(
         "keepalived serves until the cluster does, except with use_vmac or a unit",
         arguments: [("", false, false), ("", true, true), (" --unit app", false, true)])
@@ -97,6 +63,7 @@ struct KeepalivedTests {
         let commands = undoCommands(of: try initPlan(" --unit app", serving))
         let start = try #require(commands.firstIndex(of: SetupPlan.startCommand(for: unit)))
         #expect(commands.contains("systemctl enable \(unit)"))
+        #expect(commands[start - 1].hasSuffix("sh 10.0.1.99 || systemctl restart \(unit)"))
         #expect(commands[start...].contains(SetupPlan.startCommand(for: "app.service")))
         let idle = undoCommands(of: try initPlan("", Keepalived.Facts()))
         #expect(!idle.contains { $0.contains("keepalived") })

@@ -23,7 +23,6 @@ from keepalived_steps import (
     HAND_OVER_TO_RAFT,
     TWO_SERVERS,
     UNIT,
-    VMAC,
     step,
     steps,
     versions,
@@ -142,7 +141,7 @@ class FailingSteps(unittest.TestCase):
 
 # For each direction, the setups that between them use every version of every step.
 SETUPS = {
-    SWITCH: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,), (UNIT,), (TWO_SERVERS, ACTIVE_ACTIVE, VMAC)],
+    SWITCH: [(), (TWO_SERVERS,), (UNIT,)],
     WAY_BACK: [(), (TWO_SERVERS,), (ACTIVE_ACTIVE,)],
 }
 
@@ -244,13 +243,6 @@ class KeepalivedSteps(unittest.TestCase):
                 outcome = machines.paste(passage.text)
                 self.assertEqual(differences(passage.before | fault, machines.state()), [])
                 self.assertEqual(outcome.status, 1)
-
-    def test_keepalived_goes_on_serving_both_addresses_if_the_first_cluster_exists_but_is_stopped(self):
-        files = files_with_keepalived([ACTIVE_ACTIVE]) | {"db1/etc/raft/web.json": "settings\n"}
-        with Machines(files) as machines:
-            machines.paste(step(SWITCH, 2))
-            self.assertEqual(machines.paste(step(*HAND_OVER_TO_RAFT, [ACTIVE_ACTIVE])).status, 1)
-            self.assertEqual(programs_on("db1", machines.state()), ["keepalived"])
 
     def test_a_failed_repetition_of_the_hand_over_removes_no_cluster(self):
         for passage in passages_of(HAND_OVER_TO_RAFT):

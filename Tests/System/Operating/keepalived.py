@@ -3,10 +3,10 @@
 
 usage: keepalived.py BIN [ROUNDS]    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
 
-It goes there and back four times: with one address, with a unit that listens only at that address, with two
-addresses and `use_vmac` on two servers, and with `use_vmac` and a recovery. `init --from-keepalived` and
-`leave --to-keepalived` meet failures, hang-ups and interruptions on the way. failing_steps.py tries the shell around
-them, in every version, on stand-ins.
+It goes there and back five times: with one address, with a unit that listens only at that address, with a file that
+`init` first refuses, with two addresses and `use_vmac` on two servers, and with `use_vmac` and a recovery.
+`init --from-keepalived` and `leave --to-keepalived` meet failures, hang-ups and interruptions on the way.
+failing_steps.py tries the shell around them, in every version, on stand-ins.
 
 With ROUNDS, it also measures under both programs how long a client waits after the holder's HAProxy has stopped.
 The machines use the keepalived, haproxy and curl of this one. Skipped, with a message, if they cannot be made.
@@ -16,7 +16,6 @@ import json
 import random
 import re
 import socketserver
-import subprocess
 import sys
 import threading
 import time
@@ -29,7 +28,6 @@ from keepalived_steps import (
     SWITCH,
     TWO_SERVERS,
     UNIT,
-    VMAC,
     WAY_BACK,
     step,
 )
@@ -37,13 +35,13 @@ from ssh import provide_ssh
 from start import ADDRESS, Client, Start, has_address, median
 from systemd import check, wait
 
-MAIL = "Get a mail"
+MAIL, SPLIT = "Get a mail", "Split an active/active pair"
 SECOND_ADDRESS = "10.0.1.98"
 CONFIGURATION = "/srv/keepalived.conf"
 PACKAGE_FILES = "/usr/sbin/keepalived /lib/systemd/system/keepalived.service"
 HAPROXY_GATE = "/etc/systemd/system/haproxy.service.d/raft-web.conf"
 CTRL_C = "\x03"
-TWO_ADDRESSES = TWO_SERVERS, ACTIVE_ACTIVE, VMAC
+TWO_ADDRESSES = TWO_SERVERS, ACTIVE_ACTIVE
 
 HAPROXY = """\
 frontend web
@@ -68,7 +66,8 @@ vrrp_instance web{router} {{
 TRACKING = "track_script {\n haproxy\n }"
 STARTING = 'notify_master "/usr/bin/systemctl restart haproxy" root'
 
-OCCUPY_PORT = "import socket, sys; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('', 7002)); sys.stdin.read()"
+UNTRACKED = f"virtual_ipaddress {{\n {SECOND_ADDRESS}/24 no_track\n }}"
+ROUTE = "10.0.7.0/24 via 10.0.1.1"
 
 
 class MailSession(socketserver.StreamRequestHandler):
@@ -87,7 +86,7 @@ class MailSession(socketserver.StreamRequestHandler):
 class Replacement(Start):
     def __init__(self, place, package, rounds="0"):
         super().__init__(place, package)
-        self.manual, self.rounds = Manual(lambda _, title: title == MAIL), int(rounds)
+        self.manual, self.rounds = Manual(lambda _, title: title in (MAIL, SPLIT)), int(rounds)
         self.mail = socketserver.TCPServer(("10.0.1.1", 25), MailSession)
         self.mail.received = []
         threading.Thread(target=self.mail.serve_forever, daemon=True).start()
@@ -228,7 +227,8 @@ def type_the_recipe(site):
     begin = site.client.answers[-1][0]
     said = site.follow(SWITCH, (3, 5, 3))
     check("--check-on all" in said and said.count("raft has taken over") == 2 and "web is ready" in said, said)
-    site.fails(step(*HAND_OVER_TO_RAFT).replace(ADDRESS, SECOND_ADDRESS), "has the cluster web already", "raftd@web")
+    site.fails(f"{step(*HAND_OVER_TO_RAFT).rstrip()} --floating-ip {SECOND_ADDRESS}", "has the cluster web already",
+               "raftd@web")
     for host in site.hosts:
         check("--check-on all" in host.type("systemctl cat raftd@web"), f"{host.name} checks its HAProxy")
     first.type("raftctl --timeout 30s check")
@@ -351,10 +351,10 @@ def a_failed_switch_to_a_unit_leaves_the_server_running(site):
 
 def the_repeated_switch_to_a_unit_outlives_its_connection(site):
     first = site.hosts[0]
-    site.configure(STARTING, listening_at=ADDRESS)
     site.interrupt(step(*HAND_OVER_TO_RAFT, [UNIT]).replace("localhost", ADDRESS),
                    lambda: first.read("/etc/raft/web.setup"))
     site.is_served_by("raftd@web")
+    site.configure(STARTING, listening_at=ADDRESS)
 
 
 def raft_returns_if_keepalived_fails_after_raft_has_let_go(site):
@@ -387,25 +387,56 @@ def a_killed_way_back_from_a_unit_can_be_repeated(site):
     site.is_served_by("keepalived")
 
 
-def a_failed_second_init_gives_both_addresses_back(site):
-    first, second, _ = site.hosts
-    site.configure(f"use_vmac\n{TRACKING}", (ADDRESS, SECOND_ADDRESS))
-    for host in first, second:
-        host.type("systemctl reset-failed; systemctl restart haproxy keepalived")
-    site.follow(SWITCH, [2], TWO_ADDRESSES)
-    # The second init meets a keepalived that is no longer running, and a port that is not closed on db3.
-    listener = subprocess.Popen(site.hosts[2].entering("python3", "-c", OCCUPY_PORT), stdin=subprocess.PIPE)
-    site.interrupt(step(*HAND_OVER_TO_RAFT, TWO_ADDRESSES), lambda: first.read("/etc/raft/web.setup"))
-    listener.communicate()
+def init_refuses_whatever_would_end_with_keepalived(site):
+    first = site.hosts[0]
+    site.configure(f"{TRACKING}\n{UNTRACKED}\nvirtual_routes {{\n {ROUTE}\n }}\nnotify_stop /bin/true")
+    first.type("systemctl reset-failed; systemctl restart haproxy keepalived")
+    before = invocation(first, "keepalived")
+    for option in "--dry-run", "--force":
+        said = first.type(f"raftctl init web db1 db2 db3 --floating-ip {ADDRESS} --from-keepalived {option}", status=1)
+        lost = f"the address {SECOND_ADDRESS}", "the route 10.0.7.0/24", "notify_stop", "track_script haproxy"
+        check(all(words in said for words in lost), said)
+    check(invocation(first, "keepalived") == before, "keepalived has run all the time")
     site.is_served_by("keepalived")
-    wait(lambda: site.holders(ADDRESS) == site.holders(SECOND_ADDRESS) == ["db1"], "db1 has both addresses", 60)
+
+
+def a_failed_switch_gives_back_an_address_that_keepalived_does_not_track(site):
+    first = site.hosts[0]
+    site.configure(f"{TRACKING}\n{UNTRACKED}")
+    first.type("systemctl reload keepalived")
+    wait(lambda: "10.0.7.0" not in first.type("ip route"), "the reload deletes the route")
+    first.type(f"ip route add {ROUTE}")
+    block = step(*HAND_OVER_TO_RAFT).replace("curl -fsS localhost", "false $RAFT_ID")
+    site.fails(block, "this machine is as it was", "keepalived")
+    check(site.holders(SECOND_ADDRESS) == ["db1"], "db1 has the second address")
+
+
+def the_remedies_lead_there_and_back(site):
+    first = site.hosts[0]
+    site.follow(SWITCH, [3])
+    check(site.holders(SECOND_ADDRESS) == ["db1"] and ROUTE in first.type("ip route"), "nothing is lost")
+    site.follow(WAY_BACK, (2, 4))
+    check(site.holders(SECOND_ADDRESS) == ["db1"], "the address with no_track is back")
+    first.type("systemctl stop keepalived")
+    check(not site.holders(SECOND_ADDRESS), "that address belongs to keepalived")
 
 
 def switch_two_addresses_with_a_witness(site):
-    said = site.follow(SWITCH, (3, 4, 5), TWO_ADDRESSES)
-    check(said.count("Added: --witness db3") == 2 and "web is ready" in said and "web2 is ready" in said, said)
-    check(said.count(f"keepalived also held {SECOND_ADDRESS}") == 1, said)
-    site.is_served_by("raftd@web", "raftd@web2")
+    site.configure(f"use_vmac\n{TRACKING}", (ADDRESS, SECOND_ADDRESS))
+    for host in site.hosts[:2]:
+        host.type("systemctl reset-failed; systemctl restart haproxy keepalived")
+    wait(lambda: site.holders(SECOND_ADDRESS) == ["db2"], "db2 has the second address", 60)
+    said = site.follow(SWITCH, (2, 3, 4, 5), TWO_ADDRESSES)
+    check(f"taken over {ADDRESS} and {SECOND_ADDRESS}" in said and "web is ready" in said, said)
+    check(site.holders(SECOND_ADDRESS) == ["db1"], "db1 has the second address too")
+    site.is_served_by("raftd@web")
+
+
+def split_the_addresses_into_two_clusters(site):
+    for line in site.manual.commands(SPLIT):
+        site.run_printed_commands(site.hosts[0].type(line))
+    wait(lambda: site.holders(SECOND_ADDRESS) == ["db2"], "the second address moves to db2", 90)
+    check(len(site.holders(ADDRESS)) == 1, "the first address is on one machine")
 
 
 def the_way_back_from_two_clusters_outlives_its_connection(site):
@@ -448,7 +479,9 @@ STEPS = [run_keepalived, nothing_changes_while_keepalived_may_run_elsewhere,
          clear_the_machine_that_was_down, a_failed_switch_to_a_unit_leaves_the_server_running,
          the_repeated_switch_to_a_unit_outlives_its_connection, raft_returns_if_keepalived_fails_after_raft_has_let_go,
          raft_returns_although_a_killed_way_back_has_removed_the_gate, a_killed_way_back_from_a_unit_can_be_repeated,
-         a_failed_second_init_gives_both_addresses_back, switch_two_addresses_with_a_witness,
+         init_refuses_whatever_would_end_with_keepalived,
+         a_failed_switch_gives_back_an_address_that_keepalived_does_not_track, the_remedies_lead_there_and_back,
+         switch_two_addresses_with_a_witness, split_the_addresses_into_two_clusters,
          the_way_back_from_two_clusters_outlives_its_connection, the_switch_with_a_virtual_mac_outlives_its_connection,
          the_way_back_after_a_recovery_needs_force]
 

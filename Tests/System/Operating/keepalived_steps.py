@@ -5,7 +5,7 @@ import re
 
 from risky_blocks import SWITCH, WAY_BACK, samples, sections
 
-TWO_SERVERS, ACTIVE_ACTIVE, VMAC, UNIT = FEATURES = "two servers", "active/active", "use_vmac", "--unit"
+TWO_SERVERS, ACTIVE_ACTIVE, UNIT = FEATURES = "two servers", "active/active", "--unit"
 
 # The steps during which clients may have no service.
 HAND_OVER_TO_RAFT = SWITCH, 3

@@ -86,7 +86,6 @@ init() {
     *--from-keepalived) turn_off units/keepalived.enabled units/keepalived.active ;;
     *) [ ! -e "etc/raft/$1.json" ] || refuse "this machine has the cluster already" ;;
     esac
-    if [ -e needs-early-stop ] && [ -e units/keepalived.active ]; then refuse "keepalived has the address"; fi
     settings=$*
     start_peer "$1"
     echo "Next: raftctl invite $1 | ssh db2 raftctl join && raftctl invite $1 | ssh db3 raftctl join"
@@ -143,8 +142,6 @@ case $call in
 "systemctl is-active "*) is_any_active "$@" ;;
 "sleep "* | "raftctl --version") ;;
 "pidof keepalived") runs_keepalived ;;
-"raftctl --cluster web wait") [ -e "units/raftd@$2.active" ] ;;
-"raftctl update web") [ -e "etc/raft/$2.json" ] ;;
 *)
     record_call
     case $call in

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from keepalived_steps import TWO_SERVERS, VMAC, clusters
+from keepalived_steps import TWO_SERVERS, clusters
 from stand_ins import MACHINES
 
 
@@ -51,8 +51,7 @@ def files_before(block):
 def files_with_keepalived(setup):
     """Returns the state of the machines before the switch from keepalived."""
     files = running("db1", "keepalived") | running("db2", "keepalived")
-    files |= {"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else running("db3", "keepalived")
-    return files | ({"db1/needs-early-stop": ""} if VMAC in setup else {})
+    return files | ({"db3/lacks-keepalived": ""} if TWO_SERVERS in setup else running("db3", "keepalived"))
 
 
 def files_with_raft(setup):

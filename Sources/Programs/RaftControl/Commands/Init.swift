@@ -80,9 +80,12 @@ extension Command {
                 itself, as pgrep -f does.
 
                 With --from-keepalived, init also stops and disables this machine's keepalived, and
-                succeeds only when it has seen the cluster hold the addresses. Stop keepalived on
-                the other machines first. After a failure, keepalived serves as before. With this
-                option, init finishes even if its terminal hangs up, and succeeds if you repeat it.
+                succeeds only when it has seen the cluster hold the addresses. Without
+                --floating-ip, it takes all of keepalived's virtual addresses. It refuses, even with
+                --force, while anything else would end with keepalived, such as a route or a notify
+                script. Stop keepalived on the other machines first. After a failure, keepalived
+                serves as before. With this option, init finishes even if its terminal hangs up, and
+                succeeds if you repeat it.
                 """,
             flags: ClusterFileEditor.flags + [.fromKeepalived, .force, .untriedCheck, .dryRun]
                 + ServiceOptions.flags,
@@ -93,7 +96,7 @@ extension Command {
             examples: [
                 "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost'",
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
-                "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --from-keepalived",
+                "raftctl init web db1 db2 db3 --check-command 'curl -fsS localhost' --from-keepalived",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
     ) { context in
@@ -114,9 +117,15 @@ private struct Initialization {
 
     init(_ baseContext: CommandContext) throws {
         var context = baseContext
-        if context.arguments.has(.fromKeepalived) { context.console.outliveTerminal() }
-        request = try InitRequest(context.arguments)
-        let installation = try Installation(request.name, for: "init", isDryRun: context.isDryRun)
+        let arguments = context.arguments
+        if arguments.has(.fromKeepalived) { context.console.outliveTerminal() }
+        // A mistake in the arguments is reported before one of the machine, if it can be.
+        let takesAllAddresses = arguments.has(.fromKeepalived) && !arguments.has(.floatingAddress)
+        let complete = takesAllAddresses ? nil : try InitRequest(arguments)
+        let installation = try Installation(
+            arguments.instanceName(), for: "init", isDryRun: context.isDryRun)
+        let keepalived = Keepalived(installation: installation)
+        request = try complete ?? InitRequest(arguments, addresses: keepalived.addressesToTake())
         interruptions = try InterruptionMonitor()
         executor = SetupExecutor(
             installation: installation, context: context, interruptionMonitor: interruptions)
@@ -126,6 +135,7 @@ private struct Initialization {
         if let status = try undoUnfinishedInit() { return status }
         if isFromKeepalived {
             try executor.keepalived.confirmCanBeRetired()
+            try executor.rejectLossesOfKeepalived(for: request)
             if executor.hasCompleted(request) { return try executor.retireKeepalived(for: request) }
         }
         let setup = try checkThisMachine()
@@ -212,10 +222,6 @@ private struct Initialization {
         let addresses = setup.service.options.addresses
         var facts = try installation.readMachineFacts(for: setup)
         if isFromKeepalived { facts.keepalived = try executor.keepalived.readFacts(for: addresses) }
-        let stopsKeepalived = isFromKeepalived && !context.isDryRun
-        let orphans =
-            stopsKeepalived ? try executor.keepalived.otherAddresses(besides: addresses) : []
-        defer { executor.warnIfUnserved(orphans) }
         let plan = SetupPlan.initializingCluster(request, setup, on: facts)
         try interruptions.throwIfInterrupted()
         try executor.run(plan)

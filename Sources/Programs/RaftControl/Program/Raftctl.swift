@@ -75,8 +75,10 @@ package enum Raftctl {
         {
             return String(decoding: StoreProblem(reporting: error).json, as: UTF8.self) + "\n"
         }
-        return (error as? UsageError).map { syntax.message(for: $0) }
-            ?? "\(syntax.name): \("\(error)".printable)\n"
+        if let error = error as? UsageError { return syntax.message(for: error) }
+        let details = (error as? CommandError)?.details ?? []
+        return "\(syntax.name): \("\(error)".printable)\n"
+            + details.map { "  \($0.printable)\n" }.joined()
     }
 
     /// Parses the arguments, runs the command that they name on the given console, and returns its
@@ -234,8 +236,12 @@ struct CommandError: Error, CustomStringConvertible {
     let description: String
     let status: ExitStatus
 
-    init(_ description: String, status: ExitStatus = .no) {
+    /// Lines that are printed below the description, such as the items of a list.
+    let details: [String]
+
+    init(_ description: String, details: [String] = [], status: ExitStatus = .no) {
         self.description = description
+        self.details = details
         self.status = status
     }
 }

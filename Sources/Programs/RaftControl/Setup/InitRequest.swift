@@ -25,13 +25,12 @@ struct InitRequest {
     private var subject: String { service.kind == .address ? "The address" : "The service" }
     private var timing: Timing { file.timing }
 
-    init(_ arguments: ParsedArguments) throws {
+    /// Reads the arguments, as if they also had a `--floating-ip` for each of `addresses`.
+    init(_ arguments: ParsedArguments, addresses: [FloatingAddress] = []) throws {
         name = try arguments.instanceName()
         try arguments.rejectSecondCheck()
-        service = try ServiceDefinition([]).applying(arguments)
-        if arguments.has(.fromKeepalived), service.options.addresses.isEmpty {
-            throw arguments.usageError("--from-keepalived needs --floating-ip")
-        }
+        let further = addresses.flatMap { [Flag.floatingAddress.name, $0.description] }
+        service = try ServiceDefinition([]).applying(arguments, and: further)
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """

@@ -30,8 +30,10 @@ struct ServiceDefinition: Equatable {
     /// one.
     ///
     /// A flag that is given replaces its old value, and the other flags are kept. A command
-    /// replaces `--unit`, and vice versa.
-    func applying(_ given: ParsedArguments) throws(UsageError) -> ServiceDefinition {
+    /// replaces `--unit`, and vice versa. `further` has arguments that the operator has not typed.
+    func applying(_ given: ParsedArguments, and further: [String] = []) throws(UsageError)
+        -> ServiceDefinition
+    {
         let isCommandGone = given.has(.unit) || given.removedSettingNames.contains("command")
         let command =
             (given.trailingArguments ?? (isCommandGone ? nil : arguments.trailingArguments)).map {
@@ -58,7 +60,7 @@ struct ServiceDefinition: Equatable {
             let keepsSpelling = hasSameUnits && flag.name == Flag.unit.name
             return (keepsSpelling ? arguments : given).reconstructedArguments(for: [flag])
         }
-        let words = arguments.reconstructedArguments(for: kept) + replacing + command
+        let words = arguments.reconstructedArguments(for: kept) + replacing + further + command
         do throws(UsageError) {
             let new = try ServiceDefinition(words).options
             for old in options.addresses

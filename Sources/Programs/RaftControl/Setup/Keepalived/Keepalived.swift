@@ -22,7 +22,7 @@ struct Keepalived {
     static let startTimeout = Duration.seconds(30)
 
     /// How long a keepalived that works needs to add an address, with its default timing.
-    private static let usualDelay = Duration.seconds(5)
+    static let usualDelay = Duration.seconds(5)
 
     private static let advice = "see keepalived.conf and journalctl -u keepalived"
 
@@ -43,19 +43,12 @@ struct Keepalived {
     /// Whether the unit has a process.
     ///
     /// Its state alone proves nothing, because the init script of a removed package starts well.
-    private func isRunning() throws -> Bool {
+    func isRunning() throws -> Bool {
         let state = try installation.unitProperty("ActiveState", of: Self.unit)
         return !["inactive", "failed"].contains(state) && !processes.isEmpty
     }
 
-    /// The processes of keepalived, except those of containers with a network of their own.
-    private var processes: [ProcessID] {
-        let network = FileUtilities.linkTarget(of: "/proc/thread-self/ns/net")
-        return ((try? FileUtilities.names(in: "/proc")) ?? [])
-            .compactMap { CInt($0).flatMap(ProcessID.init) }
-            .filter { $0.name == "keepalived" }
-            .filter { FileUtilities.linkTarget(of: "/proc/\($0)/ns/net") == network }
-    }
+    private var processes: [ProcessID] { ProcessID.allInThisNetwork.filter(\.isKeepalived) }
 
     /// Throws if keepalived has processes although its unit is stopped.
     func rejectStrayProcesses() throws {
@@ -103,14 +96,6 @@ struct Keepalived {
                 + "and \(Self.advice)")
     }
 
-    /// Returns the addresses that keepalived holds besides these, and that no cluster holds too.
-    func otherAddresses(besides addresses: [FloatingAddress]) throws -> [FloatingAddress] {
-        guard try isRunning(), let report = try requestReport() else { return [] }
-        return report.heldAddresses.filter { held in
-            !addresses.contains { $0.host == held.host } && !LocalNetwork().hasWithLifetime(held)
-        }
-    }
-
     /// Waits until keepalived reports that it is MASTER for every address.
     ///
     /// Without `mustBeMaster`, it only has to know the addresses. A keepalived that writes no
@@ -125,8 +110,8 @@ struct Keepalived {
             try requireRunning()
             let report = try requestReport()
             if signals?.isInterrupted == true { throw CommandError("leave was interrupted") }
-            if let report {
-                if let unknown = report.firstUnknown(of: addresses) {
+            if let report, !report.addresses.isEmpty {
+                if let unknown = addresses.first(where: { report[$0] == nil }) {
                     throw CommandError(
                         "no instance of keepalived has \(unknown.host); correct keepalived.conf, and "
                             + "reload keepalived if it runs")
@@ -154,56 +139,65 @@ struct Keepalived {
     /// way, or `mayBeSlow` says that it may first have to see the service again.
     func awaitAddresses(_ addresses: [FloatingAddress], mayBeSlow: Bool) throws {
         let start = Instant.now
-        // The addresses of raft have a lifetime, and those of keepalived have none.
-        func areAdded() -> Bool {
-            let network = LocalNetwork()
-            return addresses.allSatisfy {
-                network.assignments(of: $0).contains(where: \.isPermanent)
-            }
-        }
-        func isOnItsWay() throws -> Bool {
-            guard let report = try requestReport() else { return false }
-            return report.first(of: addresses, notIn: [.master, .backup]) == nil
-        }
-        while !wait(upTo: .seconds(1), areAdded) {
+        while !wait(upTo: .seconds(1), { missing(of: addresses).isEmpty }) {
             try requireRunning()
+            let report = try requestReport()
+            for address in missing(of: addresses) { try restore(report?[address]) }
             let elapsed = Instant.now - start
-            guard elapsed >= Self.usualDelay else { continue }
-            guard elapsed < Self.startTimeout, try mayBeSlow || isOnItsWay() else {
+            guard elapsed >= Self.usualDelay, !missing(of: addresses).isEmpty else { continue }
+            let isOnItsWay = report.map {
+                $0.first(of: addresses, notIn: [.master, .backup]) == nil
+            }
+            guard elapsed < Self.startTimeout, mayBeSlow || isOnItsWay == true else {
                 throw CommandError("keepalived has not added \(addresses.hostList); \(Self.advice)")
             }
         }
         try requireRunning()
     }
 
+    /// The addresses of raft have a lifetime, and those of keepalived have none.
+    private func missing(of addresses: [FloatingAddress]) -> [FloatingAddress] {
+        let network = LocalNetwork()
+        return addresses.filter { !network.assignments(of: $0).contains(where: \.isPermanent) }
+    }
+
+    /// Adds an address again whose removal keepalived has not noticed.
+    ///
+    /// That happens with `no_track`, and since keepalived 2.3 also when raft has held an IPv6
+    /// address with another prefix. A restart would help too, but would run the notify scripts and
+    /// take all addresses away for 4 s.
+    private func restore(_ address: KeepalivedReport.VirtualAddress?) throws {
+        guard let address, address.isSet else { return }
+        _ = try CompletedProgram(running: "ip", ["address", "add"] + address.ipArguments)
+    }
+
     private func requireRunning() throws {
         if try !isRunning() { throw CommandError("keepalived does not run; \(Self.advice)") }
     }
 
-    /// Asks keepalived for a new report, and returns `nil` if none arrives within a second.
-    private func requestReport() throws -> KeepalivedReport? {
-        let mainProcess = try installation.unitProperty("MainPID", of: Self.unit)
-        guard let process = CInt(mainProcess).flatMap(ProcessID.init) else { return nil }
-        // The unit may have a private /tmp.
-        let path = "/proc/\(process)/root/tmp/keepalived.data"
-        try? FileUtilities.remove(path)
-        try? process.send(.user1)
-        var report: KeepalivedReport?
-        _ = wait(upTo: .seconds(1)) {
-            guard FileUtilities.isOwnedByThisUser(path) else { return false }
-            report = (try? FileUtilities.text(of: path)).flatMap(KeepalivedReport.init)
-            return report != nil
-        }
-        return report
-    }
-
-    private func wait(upTo limit: Duration, _ isDone: () -> Bool) -> Bool {
+    func wait(upTo limit: Duration, _ isDone: () -> Bool) -> Bool {
         let deadline = Instant.now + limit
         while !isDone() {
             guard .now < deadline else { return false }
             Poll.sleep(for: .milliseconds(20))
         }
         return true
+    }
+}
+
+extension ProcessID {
+    /// All processes, except those of containers with a network of their own.
+    static var allInThisNetwork: [ProcessID] {
+        let network = FileUtilities.linkTarget(of: "/proc/thread-self/ns/net")
+        return ((try? FileUtilities.names(in: "/proc")) ?? [])
+            .compactMap { CInt($0).flatMap(ProcessID.init) }
+            .filter { FileUtilities.linkTarget(of: "/proc/\($0)/ns/net") == network }
+    }
+
+    /// Whether the process belongs to keepalived, also if `process_names` has renamed it.
+    var isKeepalived: Bool {
+        let program = FileUtilities.linkTarget(of: "/proc/\(self)/exe")?.lastPathComponent
+        return [name, program].contains("keepalived") || program == "keepalived (deleted)"
     }
 }
 

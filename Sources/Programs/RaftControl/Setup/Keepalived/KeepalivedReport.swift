@@ -1,11 +1,11 @@
+internal import RaftPOSIX
 internal import RaftResources
 
-/// What a running keepalived says about its VRRP instances, in the file that it writes on SIGUSR1.
+/// What a running keepalived says about itself, in the files that it writes on SIGUSR1.
 ///
-/// While raft holds an address, the machine does not show whether keepalived would hold it too, and
-/// keepalived's log names no address. The report saves an outage when keepalived is misconfigured.
-/// It never proves a hand-over; only the addresses themselves do, after raft has let go.
-struct KeepalivedReport: Equatable {
+/// Unlike keepalived.conf, these files have all includes and conditions resolved, and show only what
+/// is in force. They never prove a hand-over; only the addresses themselves do.
+struct KeepalivedReport {
     /// The state of a VRRP instance.
     enum State: String {
         case master = "MASTER"
@@ -14,45 +14,107 @@ struct KeepalivedReport: Equatable {
         case fault = "FAULT"
     }
 
-    /// The state of the instance that manages an address, keyed by `FloatingAddress.host`.
-    private(set) var states: [String: State] = [:]
+    /// An address of a VRRP instance.
+    struct VirtualAddress {
+        /// The address with its prefix, and with an interface that outlasts keepalived.
+        let floating: FloatingAddress
+        let state: State
 
-    /// Parses the file, and returns `nil` if it is incomplete or lists no address.
-    init?(_ text: String) {
-        let section = text.split(separator: "\n").drop { $0 != "------< VRRP Topology >------" }
-            .dropFirst()
-        guard let end = section.firstIndex(where: { $0.hasPrefix("------<") }) else { return nil }
-        var state = State.fault
-        var isInAddressList = false
-        for line in section[..<end] {
-            let words = line.split(separator: " ").map(String.init)
-            // The items of a list are indented further than the fields of an instance.
-            guard line.hasPrefix("    ") else {
-                isInAddressList = words.starts(with: ["Virtual", "IP"])
-                if words.dropLast() == ["State", "="] {
-                    state = State(rawValue: words[2]) ?? .fault
-                }
-                continue
+        /// keepalived's description, such as `10.0.1.99/24 dev eth0 scope global no_track set`.
+        fileprivate let words: [String]
+
+        /// Whether keepalived believes that the address is there, and so will also remove it.
+        var isSet: Bool {
+            state == .master && words.last(where: { !$0.hasSuffix("_set") }) == "set"
+        }
+
+        /// The arguments with which `ip address` adds the address in the way that keepalived does.
+        var ipArguments: [String] {
+            let own = ["use_vmac", "-nodad", "no_track", "set", "iptable_set", "nftable_set"]
+            let arguments = words.filter { !own.contains($0) }.flatMap { word in
+                word == "deprecated" ? ["preferred_lft", "0"] : [word.withoutParentInterface]
             }
-            if isInAddressList, let address = words.first.flatMap(FloatingAddress.init) {
-                states[address.host] = state
+            return arguments + (floating.address.family == .ipv6 ? ["nodad"] : [])
+        }
+    }
+
+    /// A line such as `State = MASTER`, or a heading with the items that are indented below it.
+    struct Field {
+        let name: String
+        let value: String
+        var items: [[String]] = []
+    }
+
+    let fields: [Field]
+    private(set) var addresses: [VirtualAddress] = []
+
+    /// Parses the joined text of keepalived's files.
+    init(_ text: String) {
+        var fields: [Field] = []
+        for line in text.split(separator: "\n") {
+            let words = line.split(separator: " ").map(String.init)
+            if line.hasPrefix("    "), !fields.isEmpty {
+                fields[fields.count - 1].items.append(words)
+            } else {
+                fields.append(Field(words))
             }
         }
-        if states.isEmpty { return nil }
+        self.fields = fields
+        let parents = parentsOfOwnInterfaces
+        var state = State.fault
+        for field in fields {
+            if field.name == "State" { state = State(rawValue: field.value) ?? .fault }
+            guard ["Virtual IP", "Virtual IP Excluded"].contains(field.name) else { continue }
+            for words in field.items {
+                guard let device = words.drop(while: { $0 != "dev" }).dropFirst().first else {
+                    continue
+                }
+                let name = device.withoutParentInterface
+                guard let floating = FloatingAddress("\(words[0])%\(parents[name] ?? name)") else {
+                    continue
+                }
+                addresses.append(VirtualAddress(floating: floating, state: state, words: words))
+            }
+        }
     }
 
-    /// The addresses for which keepalived is MASTER.
-    var heldAddresses: [FloatingAddress] {
-        states.filter { $0.value == .master }.keys.sorted().compactMap(FloatingAddress.init)
+    /// The parent of each interface that keepalived has created, as for `use_vmac`.
+    private var parentsOfOwnInterfaces: [String: String] {
+        var parents: [String: String] = [:]
+        var own: Set<String> = []
+        var interface = ""
+        for field in fields {
+            if field.name == "Name" { interface = field.value }
+            if field.name == "I/f created by keepalived" { own.insert(interface) }
+            if field.name.hasSuffix("underlying interface") {
+                parents[interface] = String(field.value.prefix { $0 != "," })
+            }
+        }
+        return parents.filter { own.contains($0.key) }
     }
 
-    /// Returns the first of the addresses that no instance manages.
-    func firstUnknown(of addresses: [FloatingAddress]) -> FloatingAddress? {
-        addresses.first { states[$0.host] == nil }
+    /// Returns the entry for an address, or `nil` if no instance manages it.
+    subscript(address: FloatingAddress) -> VirtualAddress? {
+        addresses.first { $0.floating.address == address.address }
     }
 
     /// Returns the first of the addresses whose instance is in none of the given states.
     func first(of addresses: [FloatingAddress], notIn wanted: [State]) -> FloatingAddress? {
-        addresses.first { address in !wanted.contains { $0 == states[address.host] } }
+        addresses.first { address in !wanted.contains { $0 == self[address]?.state } }
     }
+}
+
+extension KeepalivedReport.Field {
+    /// Parses `NAME = VALUE`, `NAME :`, `NAME (COUNT):` or `------< NAME >------`.
+    fileprivate init(_ line: [String]) {
+        let words = line.filter { !["------<", ">------"].contains($0) }
+        let name = words.prefix { !["=", ":"].contains($0) && !$0.hasPrefix("(") }
+        let value = words.dropFirst(name.count + 1)
+        self.init(name: name.joined(separator: " "), value: value.joined(separator: " "))
+    }
+}
+
+extension String {
+    /// The name of an interface that keepalived has written as in `vrrp.51@eth0`.
+    fileprivate var withoutParentInterface: String { String(prefix { $0 != "@" }) }
 }

@@ -8,7 +8,7 @@ internal import RaftWire
 
 extension Flag {
     static let fromKeepalived = Flag(
-        "--from-keepalived", "take the floating addresses over from this machine's keepalived")
+        "--from-keepalived", "take over the addresses of this machine's keepalived")
     static let toKeepalived = Flag(
         "--to-keepalived", "with --undo, hand the floating addresses to this machine's keepalived")
 }
@@ -36,16 +36,17 @@ extension SetupExecutor {
             thenPrint: [request.keepalivedSummary])
     }
 
-    /// Names those addresses of keepalived that this machine has lost by stopping it.
-    ///
-    /// This is no reason to refuse, because the second cluster of an active/active pair may follow.
-    func warnIfUnserved(_ addresses: [FloatingAddress]) {
-        let lost = addresses.filter { !LocalNetwork().has($0) }
-        guard !lost.isEmpty, installation.installedState.hasConfiguration else { return }
-        context.console.printNotice(
-            "warning: keepalived also held \(lost.hostList), which is now on no machine; run "
-                + "init with another name and --port for it, or go back with raftctl leave "
-                + "\(installation.paths.name) --undo --to-keepalived")
+    /// Throws if keepalived does anything that would end with it, and warns of minor losses.
+    func rejectLossesOfKeepalived(for request: InitRequest) throws {
+        guard let report = try keepalived.requireReportIfRunning() else { return }
+        let losses = KeepalivedLosses(
+            report: report, service: request.service.options,
+            servedAddresses: Keepalived.addressesOfRunningPeers,
+            clusterExists: installation.installedState.hasConfiguration)
+        if let refusal = losses.refusal { throw refusal }
+        for setting in losses.minorLosses {
+            context.console.printNotice("warning: \(setting) ends with keepalived")
+        }
     }
 
     /// Runs `leave --undo --to-keepalived` on a machine that still has some of the cluster's files.
@@ -141,6 +142,37 @@ extension SetupExecutor {
             }
             Poll.sleep(for: .milliseconds(100))
         }
+    }
+}
+
+extension Keepalived {
+    /// The floating addresses of all clusters whose peer runs on this machine.
+    fileprivate static var addressesOfRunningPeers: [FloatingAddress] {
+        ProcessID.allInThisNetwork.compactMap(ServiceDefinition.init).flatMap(\.options.addresses)
+    }
+
+    /// Returns the addresses for an `init --from-keepalived` that names none.
+    func addressesToTake() throws -> [FloatingAddress] {
+        // An earlier run of the same command may have stopped keepalived.
+        let state = installation.installedState
+        if state.hasConfiguration || state.hasUnfinishedInit {
+            let earlier = try installation.serviceToRestore().options.addresses
+            if !earlier.isEmpty { return earlier }
+        }
+        try rejectStrayProcesses()
+        guard let report = try requireReportIfRunning() else {
+            throw CommandError(
+                "keepalived does not run here, so its addresses are unknown; start it, or name "
+                    + "them with --floating-ip")
+        }
+        let served = Set(Self.addressesOfRunningPeers.map(\.address))
+        let addresses = report.addresses.map(\.floating).filter { !served.contains($0.address) }
+        guard !addresses.isEmpty else {
+            throw CommandError(
+                "keepalived has no virtual address that a new cluster could take; check "
+                    + "keepalived.conf, or run init without --from-keepalived")
+        }
+        return addresses.withoutRepetitions
     }
 }
 

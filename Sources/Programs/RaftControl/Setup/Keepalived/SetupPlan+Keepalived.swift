@@ -39,13 +39,22 @@ extension SetupPlan {
         guard let keepalived = facts.keepalived else { return [] }
         let enabling = keepalived.isEnabled ? ["systemctl enable \(Keepalived.unit)"] : []
         guard keepalived.isRunning else { return enabling }
-        let waits = facts.addresses.compactMap { FloatingAddress($0.cidr)?.host }.map { host in
-            "timeout \(Keepalived.startTimeout.components.seconds) sh -c "
-                + "'until ip address show to \(host) | grep -q .; do sleep 0.1; done' "
-                + "|| { echo keepalived has not added \(host) again; false; }"
+        let hosts = facts.addresses.compactMap { FloatingAddress($0.cidr)?.host }
+        func wait(for hosts: [String], upTo limit: Duration) -> String {
+            "timeout \(limit.components.seconds) sh -c 'for host; do "
+                + "until ip address show to $host | grep -q .; do sleep 0.1; done; done' "
+                + "sh \(hosts.joined(separator: " "))"
+        }
+        // With `no_track`, a keepalived that still runs does not notice that an address is gone.
+        let restart =
+            "! systemctl is-active --quiet \(Keepalived.unit) || "
+            + "\(wait(for: hosts, upTo: .seconds(2))) || systemctl restart \(Keepalived.unit)"
+        let waits = hosts.map { host in
+            wait(for: [host], upTo: Keepalived.startTimeout)
+                + " || { echo keepalived has not added \(host) again; false; }"
         }
         return facts.runningUnits.map { "\(startCommand(for: $0)) || true" }
-            + [startCommand(for: Keepalived.unit)] + enabling + waits
+            + [restart, startCommand(for: Keepalived.unit)] + enabling + waits
     }
 
     /// Returns the plan of `raftctl init --from-keepalived` for a cluster that an earlier command

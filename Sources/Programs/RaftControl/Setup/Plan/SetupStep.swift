@@ -63,7 +63,7 @@ enum SetupStep: Equatable {
     /// The content is listed only when the step runs, after the peer has stopped.
     case deleteData(keeping: [String])
 
-    // The hand-over from and to keepalived. These steps only observe, and fail if they are not met.
+    // The hand-over from and to keepalived. These steps fail if their condition is not met.
     case confirmKeepalivedHasEnded
     case awaitClusterAddresses([FloatingAddress])
     case awaitKeepalivedReadiness([FloatingAddress], mustBeMaster: Bool)
