@@ -202,8 +202,8 @@ let package = Package(
             "RaftTesting", "RaftVerdict", "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
         tests(
-            of: "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX",
-            "RaftResources"),
+            of: "Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftJSON",
+            "RaftPOSIX", "RaftResources"),
         tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(
             of: "Service/RaftService", "Raft", "RaftAuthentication", "RaftGuard", "RaftServer",

@@ -29,6 +29,7 @@ provide() {
         ;;
     debs) download .build/debs nginx nginx-common redis-server redis-tools libjemalloc2 liblzf1 ;;
     dnsmasq-debs) download .build/dnsmasq-debs dnsmasq netbase runit-helper ;;
+    docker-debs) download .build/docker-debs docker.io containerd runc ;;
     chromium) need chromium-headless-shell chromium-headless-shell ;;
     dnsmasq) need dnsmasq dnsmasq-base --no-install-recommends ;;
     eslint) need eslint eslint --no-install-recommends ;;

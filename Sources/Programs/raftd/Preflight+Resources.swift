@@ -61,8 +61,12 @@ extension Preflight {
             report.add(.doubtful, warning)
         }
         let cleanup = runOptions.service.cleanup
-        for warning in units.compactMap({ $0.escapedProcessWarning(cleanup: cleanup) }) {
-            report.add(.doubtful, warning)
+        for unit in units {
+            let danger = UnitContainers(of: unit, cleanup: cleanup).reasonToRefuse(
+                mayStartPrograms: true)
+            if let warning = danger ?? unit.escapedProcessWarning(cleanup: cleanup) {
+                report.add(.doubtful, warning)
+            }
         }
         return units
     }

@@ -102,6 +102,7 @@ package struct Daemon: ~Copyable {
         // running until this peer has the port. It must come before the event loop, because this
         // peer must not lead until the cleanup is done.
         do {
+            for watch in resources.containers { try watch.startThread(cleaningUpIn: environment) }
             try resources.releaseAtStartup(
                 grace: options.guardOptions.plan.plannedGrace, interruptedBy: signals)
         } catch {

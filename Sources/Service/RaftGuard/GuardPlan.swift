@@ -197,6 +197,14 @@ extension GuardPlan {
     /// `raftd` must extend the lease earlier.
     package var noticeBeforeEnd: Duration { killBeforeEnd + stopTimeAtLeaseEnd }
 
+    /// How long before the end of the lease a unit's containers are killed.
+    ///
+    /// That kill goes through Docker's daemon, and so takes longer than the kill of a process. It
+    /// gets half of the time after the stop signal, but at most 250 ms.
+    package var containerKillBeforeEnd: Duration {
+        killBeforeEnd + min(stopTimeAtLeaseEnd / 2, .milliseconds(250))
+    }
+
     /// The longest time that the guard waits for the service to end before it tells the other peers
     /// that `raftd` is gone.
     var longestWillDelay: Duration {

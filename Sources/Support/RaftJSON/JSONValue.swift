@@ -33,6 +33,9 @@ package enum JSONValue: Hashable, Sendable {
     /// The fields of an object, or an empty list if this is not an object.
     package var members: [Member] { if case .object(let members) = self { members } else { [] } }
 
+    /// The elements of an array, or an empty list if this is not an array.
+    package var elements: [JSONValue] { if case .list(let all) = self { all } else { [] } }
+
     /// The value as a string, or `nil` if it is not a string.
     package var text: String? { if case .string(let text) = self { text } else { nil } }
 

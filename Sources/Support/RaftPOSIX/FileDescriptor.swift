@@ -1,4 +1,5 @@
 import Glibc
+package import Raft
 
 /// An open file descriptor that has exactly one owner, and is closed when the value is destroyed.
 package struct FileDescriptor: ~Copyable, Sendable {
@@ -104,14 +105,20 @@ extension FileDescriptor {
     }
 
     /// Reads until the stream ends or `limit` bytes have arrived, and waits for them if needed.
-    package borrowing func readToEnd(atMost limit: Int = .max, from path: String? = nil)
-        throws(SystemError) -> [UInt8]
-    {
+    ///
+    /// A nonblocking stream that has not ended by the `deadline` causes an error.
+    package borrowing func readToEnd(
+        atMost limit: Int = .max, from path: String? = nil, until deadline: Instant? = nil
+    ) throws(SystemError) -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < limit {
             switch try read(maximumBytes: min(limit - bytes.count, 1 << 16), from: path) {
             case .bytes(let more): bytes += more
-            case .wouldBlock: _ = try Poll.wait(for: [rawValue], until: nil)
+            case .wouldBlock:
+                if let deadline, Instant.now >= deadline {
+                    throw SystemError(call: "read", subject: path, number: .timedOut)
+                }
+                _ = try Poll.wait(for: [rawValue], until: deadline)
             case .ended: return bytes
             }
         }

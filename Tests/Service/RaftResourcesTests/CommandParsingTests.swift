@@ -77,22 +77,22 @@ struct CommandParsingTests {
 
     @Test("the restart policy comes from the files that Compose would read")
     func composeFiles() {
-        let plain = ["/srv/compose.yml": "", "/srv/a.yml": "restart: always", "/srv/b.yml": ""]
-        typealias Case = (
-            flags: String, variable: String?, files: [String: String], ComposeProject.RestartPolicy
-        )
-        let cases: [Case] = [
-            ("", "b.yml:a.yml", [:], .set(path: "/srv/a.yml")), ("-f b.yml", "a.yml", [:], .absent),
-            ("-f b.yml -f gone.yml", nil, [:], .unknown),
-            ("", nil, ["/srv/.env": "A=1\nCOMPOSE_FILE=a.yml"], .unknown),
-            ("", nil, ["/srv/.env": "A=1"], .absent),
-            ("", nil, ["/srv/compose.yml": "command: |\n  restart always"], .absent),
-        ]
-        for (flags, variable, files, expected) in cases {
+        let always = "web:\n  restart: always"
+        let plain = ["/srv/compose.yml": "", "/srv/a.yml": always, "/srv/b.yml": ""]
+        let cases: [(flags: String, variable: String?, files: [String: String], hasPolicy: Bool)] =
+            [
+                ("", "b.yml:a.yml", [:], true), ("-f b.yml", "a.yml", [:], false),
+                ("-f gone.yml --file=/srv/a.yml", nil, [:], true),
+                ("", nil, ["/srv/compose.override.yml": always], true),
+                ("", nil, ["/srv/docker-compose.yml": always], false),
+                ("--project-directory /opt", nil, ["/opt/compose.yaml": always], true),
+                ("", nil, ["/srv/compose.yml": always, "/srv/.env": "COMPOSE_FILE=b.yml"], false),
+            ]
+        for (flags, variable, files, hasPolicy) in cases {
             let variables = variable.map { ["COMPOSE_FILE": $0] } ?? [:]
             let project = docker("docker compose \(flags) up", variables: variables)?.project
-            #expect(
-                project?.restartPolicy { files[$0] ?? plain[$0] } == expected, "\(flags) \(files)")
+            let outline = project?.outline { files[$0] ?? plain[$0] }
+            #expect(outline?.hasRestartPolicy(startingOnly: []) == hasPolicy, "\(flags) \(files)")
         }
     }
 }

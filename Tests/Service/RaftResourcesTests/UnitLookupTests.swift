@@ -118,31 +118,34 @@ struct UnitLookupTests {
         }
     }
 
-    @Test("a running unit gets a warning if a wrapped container or a daemon would survive its kill")
+    @Test(
+        "a running unit gets a warning if a nameless container or a daemon would survive its kill")
     func escapes() async {
         await #expect(processExitsWith: .success) { try Self.checkEscapes() }
     }
 
     private static func checkEscapes() throws {
-        let (wrapped, outside) = ("through another program", "outside its control group")
+        let (nameless, outside) = ("which container", "outside its control group")
         let pidFile: Settings = ["PIDFile": "/run/app.pid"]
         let cases: [(Settings, [String], warning: String?)] = [
             ([:], ["server", "worker"], nil), ([:], ["su", "server@user.slice"], outside),
-            ([:], ["podman-compose", "podman"], wrapped), ([:], ["docker"], nil),
+            ([:], ["podman-compose", "podman"], nil), ([:], ["python3", "docker"], nameless),
             ([:], ["podman", "conmon@machine.slice"], nil),
             ([:], ["sh", "podman", "httpd@system.slice/app.service/payload"], nil),
-            // The unit's settings already cause a warning.
-            (["ExecStart": command("sudo docker run app")], ["sudo", "docker"], nil),
             (pidFile, ["server"], nil), (pidFile, ["server@user.slice"], outside),
             (pidFile, ["conmon@machine.slice"], nil), ([:], ["server@user.slice"], nil),
         ]
         for (settings, processes, expected) in cases {
             let rig = try UnitRig(settings, processes: processes)
             try rig.machine.write("/run/app.pid", "\(FakeMachine.firstProcess)\n")
+            if processes.last == "docker" {
+                try rig.machine.write(
+                    "/proc/\(FakeMachine.firstProcess + 1)/cmdline", "docker\0run\0a\0")
+            }
             let app = try InstalledUnit(unitName("app"))
             let warning = app.escapedProcessWarning(cleanup: nil)
             let found = warning.map { text in
-                [wrapped, outside].first(where: text.contains) ?? text
+                [nameless, outside].first(where: text.contains) ?? text
             }
             #expect(found == expected && app.escapedProcessWarning(cleanup: "end") == nil)
         }
@@ -161,10 +164,13 @@ struct UnitLookupTests {
             rig.systemd.state.units["b.service"] = [:]
             try rig.machine.write("/srv/start", "#!/bin/sh\nexec docker run app\n")
             let app = try InstalledUnit(unitName("app"))
-            for (type, count) in [("ext4", 2), ("autofs", 1)] {
+            for type in ["ext4", "autofs"] {
                 try rig.machine.write("/proc/self/mounts", "disk /srv \(type) rw 0 0\n")
                 let all = UnitWarnings(units: [app], options: try options("--unit app")).all
-                #expect(all.count == count && all.last?.hasPrefix("b.service stops with") == true)
+                #expect(all.count == 1 && all[0].hasPrefix("b.service stops with"))
+                let danger = UnitContainers(of: app, cleanup: nil).reasonToRefuse(
+                    mayStartPrograms: false)
+                #expect((danger != nil) == (type == "ext4"))
             }
         }
     }

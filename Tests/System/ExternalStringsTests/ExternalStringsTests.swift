@@ -95,7 +95,9 @@ private let pinnedStrings: [Strings] = [
         ["itself", "lease", "ordered", "check", "lostGuard", "address", "shutdown", "systemd"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
     Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
-    Strings(DockerCommand.Subcommand.self, ["run", "create", "start", "update", "up"]),
+    Strings(
+        DockerCommand.Subcommand.self,
+        ["run", "create", "start", "update", "up", "stop", "kill", "rm", "down"]),
     Strings(
         Counters.LeaderChangeCause.self,
         ["start", "timeout", "silent", "refused", "deposed", "handover", "unknown"]),

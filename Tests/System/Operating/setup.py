@@ -159,7 +159,7 @@ def a_check_that_finds_raftd_is_refused_and_fails_the_check(setup):
 
 def an_unsafe_unit_is_refused_and_fails_the_check(setup):
     host, path = setup.first, "/etc/systemd/system/risky.service"
-    host.write("/srv/docker", "#!/bin/sh\nexec sleep infinity\n", 0o755)
+    host.write("/srv/docker", "#!/bin/sh\n[ $1 = kill ] || exec sleep infinity\n", 0o755)
     init = "raftctl init risk db1 --port 7006 --election-timeout 300ms --check-command true"
     host.type(f"{init} -- sleep infinity")
     dangers = [("ExecStart=/srv/docker run --restart always image\nExecStop=true", "restart policy", "run twice"),
@@ -186,7 +186,7 @@ def an_unsafe_unit_is_refused_and_fails_the_check(setup):
         install("ExecStart=sleep 1d")
         wait(lambda: host.enter("raftctl", "check").returncode == 0, "check passes again", 30)
     install(dangers[1][0])
-    for options, status in ("--cleanup true", 0), ("--without cleanup", 1):
+    for options, status in ("--cleanup '/srv/docker kill app'", 0), ("--without cleanup", 1):
         host.type(f"raftctl update risk {options} && systemctl restart raftd@risk && raftctl wait --ready")
         wait(lambda status=status: host.enter("raftctl", "check").returncode == status, f"check: {status}", 30)
     host.type(f"raftctl leave risk --undo && systemctl stop risky && rm -r {path} /var/lib/raft/risk*")
@@ -204,9 +204,9 @@ def init_and_join_warn_about_units(setup):
     }.items():
         host.write(f"/etc/systemd/system/{name}.service", text)
     init = host.type("raftctl init box db1 --port 7006 --unit box --unit other --election-timeout 300ms "
-                     "--cleanup true")
+                     "--cleanup '/srv/docker stop web'")
     join = joins(host, host.enter("raftctl", "invite", "box").stdout)
-    for words in ["restart policy", "docker stop web", "also starts helper.service", "TimeoutStartSec=", "After=",
+    for words in ["also starts helper.service", "TimeoutStartSec=", "After=",
                   "--check-command"]:
         check(words in init and words in join, f"{words}: {init}{join}")
     check("only pulls in" not in host.enter("raftctl", "--cluster", "box", "check").stdout, "box is no umbrella")

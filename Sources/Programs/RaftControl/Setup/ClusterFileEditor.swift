@@ -264,7 +264,6 @@ extension JSONValue {
         set { self["priority"] = newValue == 1 ? nil : .number("\(newValue)") }
     }
 
-    var elements: [JSONValue] { if case .list(let all) = self { all } else { [] } }
 }
 
 extension PeerAddress {

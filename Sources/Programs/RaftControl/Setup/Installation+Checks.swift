@@ -159,9 +159,8 @@ extension ValidatedSetup {
             }
             // A witness runs no service, so the cleanup has to come from the shared files.
             let cleanup = files.service.options.cleanup
-            if let danger = gated.settings.reasonContainerStays(cleanup: cleanup)
-                ?? gated.rootWarning
-            {
+            let containers = UnitContainers(of: try InstalledUnit(unit), cleanup: cleanup)
+            if let danger = containers.reasonToRefuse(mayStartPrograms: true) ?? gated.rootWarning {
                 throw CommandError(danger)
             }
         }

@@ -198,6 +198,12 @@ struct SetupExecutor {
         case .awaitService(let service, let units, let id):
             try context.awaitService(
                 service, units: units, of: id, installation, interruptionMonitor)
+            for unit in try units.map(InstalledUnit.init) {
+                var containers = UnitContainers(of: unit, cleanup: service.options.cleanup)
+                if let danger = containers.awaitContainerAndFindReasonToRefuse() {
+                    throw CommandError(danger)
+                }
+            }
         case .confirmKeepalivedHasEnded: try keepalived.confirmHasEnded()
         case .awaitClusterAddresses(let addresses): try awaitClusterAddresses(addresses)
         case .awaitKeepalivedReadiness(let addresses, let mustBeMaster):

@@ -103,7 +103,20 @@ struct GuardDriver: ~Copyable {
     /// `spared` is a child of `raftd` that is not part of the service, and so must not be killed as
     /// an orphan.
     mutating func send(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
-        orders.flatMap { handleSupervisorInput(.order($0), sparing: spared) }
+        for order in orders { recordLease(in: order) }
+        return orders.flatMap { handleSupervisorInput(.order($0), sparing: spared) }
+    }
+
+    /// Records when the containers must be killed, whether or not the guard receives the order.
+    private func recordLease(in order: GuardOrder) {
+        for watch in resources.containers {
+            let margin = options.plan.containerKillBeforeEnd
+            switch order {
+            case .start(_, let until): watch.recordStart(killTime: until - margin)
+            case .extend(let until): watch.recordExtension(killTime: until - margin)
+            default: break
+            }
+        }
     }
 
     /// Reads the reports of the guard process, and handles any deadline that has passed.

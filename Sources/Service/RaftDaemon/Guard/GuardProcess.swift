@@ -68,6 +68,8 @@ package final class GuardProcess {
                 options, resources, channel: channel, socket: socket,
                 lock: FileDescriptor(inherited: InheritedDescriptor.lock.rawValue),
                 daemon: ProcessExitMonitor(inherited: InheritedDescriptor.daemon.rawValue))
+            // The guard would mistake a cleanup for a part of the service, and kill it.
+            for watch in resources.containers { try watch.startThread(cleaningUpIn: nil) }
             try process.runLoop(cleaningUpAfter: options.pendingCleanupTerm)
             if process.hasDaemonDied, let path = environment["RAFT_SOCKET"] {
                 SocketDirectory(existing: path).remove()
@@ -238,14 +240,25 @@ package final class GuardProcess {
         case .holdAddress: return resources.addresses?.addOrRenew().map { [$0] } ?? []
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()
-        case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
+        case .unit(let action):
+            if case .openGate = action {
+                for watch in resources.containers { watch.wakeThread() }
+            }
+            return resources.units?.perform(action).map(GuardInput.unit) ?? []
         case .report(let report):
+            if case .ended = report { killRemainingContainers() }
             sendReport(tasks.addingDiagnostics(to: report, units: resources.units))
         case .send(let bytes, let address): sendDatagram(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break
         }
         return []
+    }
+
+    /// Keeps a hand-over from releasing the lease unless the containers of the run have ended.
+    private func killRemainingContainers() {
+        let areGone = resources.containers.map { $0.killRemainingContainers() }
+        if areGone.contains(false) { sendReport(.workMayRemain) }
     }
 
     /// Sends a report to `raftd`.

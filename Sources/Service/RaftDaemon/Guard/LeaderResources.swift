@@ -11,6 +11,7 @@ package import RaftResources
 package struct LeaderResources {
     let addresses: FloatingAddressDriver?
     let units: UnitDriver?
+    let containers: [ContainerWatch]
 
     /// How much longer start-up waits for leftover systemd units to stop once their grace period
     /// has expired.
@@ -20,6 +21,7 @@ package struct LeaderResources {
     package init() {
         addresses = nil
         units = nil
+        containers = []
     }
 
     /// Opens handles for the floating addresses and systemd units that the options name.
@@ -32,6 +34,7 @@ package struct LeaderResources {
             options.addresses.isEmpty
             ? nil : try FloatingAddressDriver(options.addresses, announces: isGuard)
         units = options.units.isEmpty ? nil : UnitDriver(options.units, cluster: cluster, id: id)
+        containers = options.units.map { ContainerWatch($0, cleanup: options.cleanup) }
     }
 
     /// Removes leftover floating addresses and stops the service's systemd units when `raftd`

@@ -84,7 +84,6 @@ private struct ServiceInspector: Sendable {
     private let dropIns: [String]
 
     private var units: [GatedUnit] = []
-    private var hasUnstoppableContainer = false
     private var leavesContainer = false
     var processes: PeerProcesses?
     private var checkFindsPeer = false
@@ -101,7 +100,7 @@ private struct ServiceInspector: Sendable {
     /// When to ask systemd again about a required device or mount, which changes no unit file.
     private var nextQuery = Instant.zero
 
-    /// When to read scripts and Compose files again, of whose changes systemd knows nothing.
+    /// When to read scripts, Compose files and containers again, of whose changes systemd knows nothing.
     private var nextReading = Instant.zero
 
     private(set) var result: ServiceInspection?
@@ -165,11 +164,11 @@ private struct ServiceInspector: Sendable {
 
     private mutating func rereadScriptsIfDue() {
         guard Instant.now >= nextReading else { return }
-        let settings = units.map(\.settings)
-        hasUnstoppableContainer = settings.contains {
-            $0.startsUnstoppableContainer(cleanup: cleanup)
+        leavesContainer = zip(installedUnits, units).contains {
+            UnitContainers(of: $0, $1.settings, cleanup: cleanup).reasonToRefuse(
+                mayStartPrograms: false)
+                != nil
         }
-        leavesContainer = settings.contains { $0.reasonContainerStays(cleanup: cleanup) != nil }
         checkFindsPeer = processes?.areFoundByCheck == true
         nextReading = Instant.now + .seconds(5)
     }
@@ -183,8 +182,9 @@ private struct ServiceInspector: Sendable {
         let isFound: [UnitWarning: Bool] = [
             .lacksGate: !dropIns.allSatisfy(FileUtilities.exists)
                 || loaded.contains { !$0.settings.canStartBeBlocked(by: $0.gate) },
-            .unstoppableWork: hasUnstoppableContainer
-                || installedUnits.contains { $0.escapedProcessWarning(cleanup: cleanup) != nil },
+            .unstoppableWork: installedUnits.contains {
+                $0.escapedProcessWarning(cleanup: cleanup) != nil
+            },
             .leavesContainer: leavesContainer,
             .outdatedGate: loaded.contains(where: \.hasOutdatedGate),
         ]

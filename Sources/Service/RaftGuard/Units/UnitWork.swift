@@ -17,7 +17,7 @@
 /// - If the client runs under a shell, the unit is killed, and its work may have survived. The last
 ///   will then calls for an election, but does not release the lease.
 /// - Without a release, peer 2 starts when peer 1's lease has expired (`earliestLeaseStart` in
-///   Raft), even if the container is still running. No peer can tell a slow stop from a dead machine.
+///   Raft). `ContainerWatch` in RaftResources kills the container before that.
 ///
 /// This type changes nothing on the machine. It reads ``UnitFacts``, and returns answers and changes
 /// of the marker files. `UnitDriver` in RaftResources and the simulator carry those out.

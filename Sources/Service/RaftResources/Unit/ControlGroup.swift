@@ -54,16 +54,11 @@ struct ControlGroup {
         return false
     }
 
-    var containsContainerClient: Bool {
-        ContainerClient.isAmong(processes.prefix(Self.searchLimit).compactMap(\.name))
+    var containerClients: [ProcessID] {
+        processes.prefix(Self.searchLimit).filter { ContainerClient.isAmong([$0.name ?? ""]) }
     }
 
-    /// Whether a container's client runs here beside other programs, so that the unit is killed and
-    /// its container is not.
-    var containsWrappedContainerClient: Bool {
-        containsContainerClient && subgroups.allSatisfy(\.isEmpty)
-            && !containsOnlyContainerClient(main: nil, ignoring: nil)
-    }
+    var containsContainerClient: Bool { !containerClients.isEmpty }
 
     /// Returns whether a container's client runs here, or a process of the unit runs in another
     /// group, where `main` is the unit's main process.
@@ -84,11 +79,16 @@ struct ControlGroup {
 
     /// Returns whether a process is running, but neither in this group nor below it.
     func excludes(_ process: ProcessID) -> Bool {
-        let lines = ((try? FileUtilities.text(of: "/proc/\(process)/cgroup")) ?? "").split(
-            separator: "\n")
-        guard let line = lines.first(where: { $0.hasPrefix("0::") }) else { return false }
-        let isInside = line.split(separator: "/").contains(path.lastPathComponent[...])
+        guard let itsPath = Self.path(of: process) else { return false }
+        let isInside = itsPath.split(separator: "/").contains(path.lastPathComponent[...])
         return !isInside && process.state != .ended
+    }
+
+    /// Returns the control group of a process, as a path below the hierarchy's mount point.
+    static func path(of process: ProcessID) -> String? {
+        let text = (try? FileUtilities.text(of: "/proc/\(process)/cgroup")) ?? ""
+        let line = text.split(separator: "\n").first { $0.hasPrefix("0::") }
+        return line.map { String($0.dropFirst("0::".count)) }
     }
 
     /// Returns whether a ``ContainerClient`` is all that runs in this control group.

@@ -30,7 +30,7 @@ extension Finding.Code {
         )
     }
 
-    /// A unit's container has a restart policy, or nothing stops it after a crash of `raftd`.
+    /// A unit's container has a restart policy, has no name, or has nothing that stops it.
     package static let leavesContainer = Finding.Code(
         "leavesContainer", .fault, holdsRollout: false, detection: .peers(with: .leavesContainer)
     ) {

@@ -1,13 +1,17 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// Finds the containers that a systemd unit starts, and warns if they could outlive the lease.
+/// Reads from a unit's commands what they say about containers.
 ///
-/// Containers run outside the unit's control group, so killing the unit does not end them.
+/// That is all that is known on a follower, or before the first start. ``UnitContainers`` adds what
+/// can be observed.
 struct ContainerAnalysis {
     private let unit: UnitSettings
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
+
+    /// A parser with the unit's working directory and environment, which reads no scripts.
+    private(set) var parser = ShellCommandParser()
 
     /// The last command that starts a long-running container outside the unit's control group.
     private(set) var startCommand: DockerCommand?
@@ -16,151 +20,121 @@ struct ContainerAnalysis {
     /// start.
     private var hasLastingContainer = false
 
-    init(of unit: UnitSettings, readFile: @escaping (String) -> String?) {
+    /// The containers that the unit's commands and the cleanup name.
+    private(set) var claims: [ContainerClaim] = []
+
+    /// Whether there is a cleanup, and it does more than commands that cannot end a container.
+    private(set) var mayCleanupEndContainer = false
+
+    init(of unit: UnitSettings, cleanup: String?, readFile: @escaping (String) -> String?) {
         self.unit = unit
         self.readFile = readFile
-        var parser = ShellCommandParser(readFile: readFile)
         parser.directory = unit.workingDirectory.resolved(in: "/")
         for variable in unit["Environment"].list { parser.recordAssignment(variable.text) }
-        for file in unit["EnvironmentFiles"].list { parser.readVariables(from: file[0].text) }
-        for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
-            let programs = unit.commandLines(inSetting: key).flatMap { words in
-                var parser = parser
-                return parser.commands(in: words)
-            }
-            let found = programs.compactMap { DockerCommand($0) }
-            commands += found
-            // In `docker run migrate; exec server`, the container only prepares the service.
-            let endsInServer = programs.last.map { !$0.isWrapped && DockerCommand($0) == nil }
-            let isService = key == "ExecStart" && endsInServer == false
-            let lasting = found.last { command in
-                let keepsRunning = isService || !command.waitsForContainer
-                return command.startsContainer && keepsRunning && !command.staysInControlGroup
-            }
-            startCommand = lasting ?? startCommand
-            guard let lasting else { continue }
-            let endsInContainer = programs.last { !$0.doesNothing }.flatMap(DockerCommand.init)
-            if lasting.isDetached || (isService && endsInContainer != nil && !unit.isOneshot) {
-                hasLastingContainer = true
-            }
+        for file in unit["EnvironmentFiles"].list {
+            parser.recordVariables(in: readFile(file[0].text) ?? "")
+        }
+        for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] { readStartCommands(in: key) }
+        let stops = ["ExecStop", "ExecStopPost"].flatMap(unit.commandLines)
+        // A script may have branches for other services, but the unit's own lines have none.
+        readStopCommands(programs(in: stops, readingScripts: false), areCertain: true)
+        let cleanupLines = cleanup.map { [["sh", "-c", $0]] } ?? []
+        readStopCommands(programs(in: stops + cleanupLines), areCertain: false)
+        mayCleanupEndContainer = programs(in: cleanupLines).contains {
+            !$0.doesNothing && !["umount", "rm", "sync", "ip"].contains($0.program)
         }
     }
 
-    /// Returns why a container is certain to stay on a former leader, or `nil` if none is.
-    ///
-    /// Any `ExecStop=` or cleanup might end the container, so those get at most a warning.
-    func certainDanger(cleanup: String?) -> String? {
-        if let command = commands.indices.first(where: setsLastingRestartPolicy) {
-            return restartPolicyWarning(about: commands[command])
+    private func programs(in lines: [[String]], readingScripts: Bool = true) -> [SimpleCommand] {
+        lines.flatMap { words in
+            var parser = parser
+            if readingScripts { parser.readFile = readFile }
+            return parser.commands(in: words)
         }
-        let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty
-        return hasLastingContainer && !hasStop && cleanup == nil ? crashWarning(cleanup: nil) : nil
     }
 
-    /// Returns whether the command at this index sets a restart policy that no later one removes.
-    private func setsLastingRestartPolicy(at index: Int) -> Bool {
-        let command = commands[index]
-        let isRemoved = commands[index...].contains {
-            $0.action == .update && $0.restartPolicy == "no"
+    private mutating func readStartCommands(in key: String) {
+        let programs = programs(in: unit.commandLines(inSetting: key))
+        let found = programs.compactMap(DockerCommand.init).filter { !$0.endsContainer }
+        commands += found
+        // `ExecStartPre=docker start db` only makes sure that another service runs.
+        claims += found.filter { key == "ExecStart" ? $0.startsContainer : $0.action == .run }
+            .flatMap { $0.claims(areCertain: false, readFile: readFile) }
+        // In `docker run migrate; exec server`, the container only prepares the service.
+        let endsInServer = programs.last.map { !$0.isWrapped && DockerCommand($0) == nil }
+        let isService = key == "ExecStart" && endsInServer == false
+        let lasting = found.last { command in
+            let keepsRunning = isService || !command.waitsForContainer
+            return command.startsContainer && keepsRunning && !command.staysInControlGroup
         }
-        guard command.engine == .docker, !isRemoved else { return false }
-        guard let project = command.project else {
-            return DockerCommand.isRestartPolicy(command.restartPolicy ?? "")
-        }
-        let outline = project.outline(readFile: readFile)
-        return command.action != .run && outline.hasRestartPolicy(startingOnly: command.services)
+        guard let lasting else { return }
+        startCommand = lasting
+        let last = programs.last { !$0.doesNothing }.flatMap(DockerCommand.init)
+        let endsInContainer = isService && last?.startsContainer == true
+        if endsInContainer { claims += lasting.claims(areCertain: true, readFile: readFile) }
+        if lasting.isDetached || (endsInContainer && !unit.isOneshot) { hasLastingContainer = true }
     }
 
-    /// A warning that Docker could start a container by itself when a former leader boots.
-    ///
-    /// The value is `nil` if no restart policy is found or suspected.
-    var restartPolicyWarning: String? {
-        commands.filter { $0.engine == .docker }.compactMap(restartPolicyWarning(about:)).first
+    private mutating func readStopCommands(_ programs: [SimpleCommand], areCertain: Bool) {
+        let found = programs.compactMap(DockerCommand.init)
+        // A container that is stopped and started again, such as a proxy, is meant to go on.
+        let restarted = found.filter(\.startsContainer).flatMap {
+            $0.claims(areCertain: areCertain, readFile: readFile)
+        }
+        claims += found.filter(\.endsContainer).flatMap {
+            $0.claims(areCertain: areCertain, readFile: readFile)
+        }
+        .filter { !restarted.contains($0) }
     }
 
-    private func restartPolicyWarning(about command: DockerCommand) -> String? {
-        let risk = "Docker can start a second copy when a former leader boots"
-        let repair = "docker update --restart no"
-        let names = Self.quotedContainerNames(in: command)
-        if let project = command.project {
-            // `docker compose run` ignores the file's policy.
-            guard command.action != .run else { return nil }
-            let remedy = "from the file, and from existing containers with \(repair) NAME"
-            switch project.restartPolicy(readFile: readFile) {
-            case .absent: return nil
-            case .set(let path):
-                return "\(path) gives the containers of \(unit.name) a restart policy, so "
-                    + "\(risk). On every machine, remove \"restart:\" \(remedy)"
-            case .unknown:
-                return "if the Compose file of \(unit.name) sets a restart policy, \(risk). "
-                    + "On every machine, remove any \"restart:\" or \"restart_policy:\" \(remedy)"
-            }
+    /// Whether the service is a container that only a cleanup could end in an emergency.
+    var hasNamelessContainer: Bool {
+        guard let command = startCommand, command.engine == .docker, hasLastingContainer else {
+            return false
         }
-        if let policy = command.restartPolicy, !["no", ""].contains(policy) {
-            return "\(unit.name) gives its container the restart policy \(policy), so \(risk). "
-                + "On every machine, remove --restart from that command, and from an existing "
-                + "container with \(repair) \(names)"
-        }
-        if command.action == .start, !command.containers.allSatisfy(controlsRestartPolicy) {
-            return "\(unit.name) starts an existing container. If that has a restart policy, "
-                + "\(risk). To remove the policy, run on every machine: \(repair) \(names)"
-        }
-        return nil
+        let hasKnownName =
+            !claims.isEmpty || !command.claims(areCertain: false, readFile: readFile).isEmpty
+        // A client that stays in the foreground shows a computed name later.
+        return command.startsNamelessContainer || (command.isDetached && !hasKnownName)
     }
 
-    /// Advice to keep Podman's container where `raftd` can kill it, or `nil` if none is needed.
-    var podmanAdvice: String? {
-        guard startCommand?.engine == .podman else { return nil }
-        return "Podman runs the container of \(unit.name) outside the unit's control group, where "
-            + "it can outlive the lease. On every machine, use podman run with --cgroups=split, "
-            + "and add Delegate=yes to the unit"
-    }
-
-    /// A warning that the unit's container could survive a crash of `raftd`, or `nil` if there is
-    /// no such risk.
-    ///
-    /// After a crash, the unit is killed, which ends the client but not the container.
-    ///
-    /// To be safe, the unit needs an `ExecStop=` that stops the container. Its control group must
-    /// also be empty or hold only the client, because only then is the unit spared from the kill.
-    /// A `cleanup` such as `docker rm -f app` also stops the container.
-    func crashWarning(cleanup: String?) -> String? {
-        guard let startCommand else { return nil }
-        let engine = startCommand.engine.rawValue
-        let words = Set(cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
-        let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
-        if words.contains(engine), stopsSomething { return nil }
-        // The wrapper of `podman run -d` exits, and leaves only `conmon` behind.
-        let leavesMonitor = startCommand.engine == .podman && !startCommand.waitsForContainer
-        let hasStop = !unit.commandLines(inSetting: "ExecStop").isEmpty
-        if startCommand.isWrapped, !unit.remainsAfterExit, !leavesMonitor {
-            return "\(unit.name) runs \(engine) under a shell or another program, so its "
-                + "container survives a crash of raftd. Start the client directly or with exec"
-                + (hasStop ? "" : ", and add an ExecStop= that stops the container")
-        }
-        guard !hasStop else { return nil }
+    /// Why nothing would stop the unit's container in good order, or `nil` if something may.
+    var missingStopWarning: String? {
+        guard let command = startCommand, hasLastingContainer,
+            unit.commandLines(inSetting: "ExecStop").isEmpty
+        else { return nil }
         let remedy =
-            if startCommand.project != nil {
-                "Add an ExecStop= that runs \(engine) compose down for the same project"
-            } else if startCommand.containers.isEmpty {
-                "Give the container a --name, and add an ExecStop= that runs \(engine) stop NAME"
+            if command.project != nil {
+                "Add an ExecStop= that runs \(command.engine) compose down for the same project"
+            } else if command.containers.isEmpty {
+                "Give the container a --name, and add an ExecStop= that runs \(command.engine) stop NAME"
             } else {
-                "Add an ExecStop= that runs \(engine) stop \(Self.quotedContainerNames(in: startCommand))"
+                "Add an ExecStop= that runs \(command.engine) stop \(command.containers.joined(separator: " "))"
             }
-        return "\(unit.name) has no ExecStop=, so nothing stops its container after a crash of "
-            + "raftd. \(remedy)"
+        return "\(unit.name) has no ExecStop=, so nothing stops its container in good order after "
+            + "a crash of raftd. \(remedy)"
     }
 
-    /// Returns whether the unit itself creates this container or sets its restart policy.
-    private func controlsRestartPolicy(of container: String) -> Bool {
-        commands.contains { command in
-            let setsPolicy = command.action == .create || command.restartPolicy != nil
-            return setsPolicy && command.containers.contains(container)
-        }
-    }
-
-    private static func quotedContainerNames(in command: DockerCommand) -> String {
-        command.containers.isEmpty
-            ? "NAME" : command.containers.map(\.shellQuoted).joined(separator: " ")
+    /// A warning if the unit sets a restart policy that it does not remove again.
+    var restartPolicyWarning: String? {
+        let removal = commands.lastIndex { $0.action == .update && $0.restartPolicy == "no" }
+        return commands.dropFirst(removal ?? 0).lazy.compactMap { command -> String? in
+            let risk = "so a former leader can start a second copy when it boots"
+            guard let project = command.project else {
+                guard let policy = command.restartPolicy, DockerCommand.isRestartPolicy(policy)
+                else { return nil }
+                return "\(unit.name) gives its container the restart policy \(policy), \(risk). On "
+                    + "every machine, remove --restart from that command, and remove any "
+                    + "container that it has created"
+            }
+            // `docker compose run` ignores the file's policy.
+            guard command.action != .run, command.startsContainer || command.action == .create
+            else { return nil }
+            let outline = project.outline(readFile: readFile)
+            guard outline.hasRestartPolicy(startingOnly: command.services) else { return nil }
+            return "the Compose file of \(unit.name) sets a restart policy, \(risk). On every "
+                + "machine, remove \"restart:\" from the file, and from existing containers with "
+                + "docker update --restart no NAME"
+        }.first
     }
 }

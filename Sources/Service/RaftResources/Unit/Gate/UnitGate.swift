@@ -68,9 +68,13 @@ package struct UnitGate: Hashable, Sendable {
         case .spared: "\(directory)/\(name).exited"
         case .outsideWork: "\(directory)/\(name).outside"
         case .unconfined: "\(directory)/\(name).unconfined"
-        // This file has to outlive `directory`, which systemd removes when `raftd` crashes.
-        case .daemon: "/run/raft/.\(name).daemon"
+        case .daemon: Self.persistentPath(of: unit, suffix: "daemon")
         }
+    }
+
+    /// Returns a path outside of `directory`, which systemd removes when `raftd` crashes.
+    static func persistentPath(of unit: UnitName, suffix: String) -> String {
+        "/run/raft/.\(unit.description.escapedForPath).\(suffix)"
     }
 
     /// The shell script that tests for the gate file in the drop-in's second `ExecCondition=`.

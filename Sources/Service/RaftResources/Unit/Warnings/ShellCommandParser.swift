@@ -70,7 +70,11 @@ struct ShellCommandParser {
         guard let first = words.first else { return [] }
         let arguments = words.dropFirst()
         if first == "cd" {
-            directory = (arguments.first ?? "").resolved(in: directory)
+            // A computed directory is usually that of the script, as in `cd "$(dirname "$0")"`.
+            let target = arguments.first ?? ""
+            let computed = target.hasPrefix("$") ? variables["0"]?.parentDirectory : nil
+            let rest = target.split(separator: ")").dropFirst().last ?? ""
+            directory = (computed.map { $0 + rest } ?? target).resolved(in: directory)
             return []
         }
         let isShell = Self.shells.contains(first.lastPathComponent)
@@ -100,10 +104,8 @@ struct ShellCommandParser {
     }
 
     /// Records the variables of a file such as `/etc/default/app`.
-    mutating func readVariables(from path: String) {
-        for words in Self.tokenize(readFile(path) ?? "") {
-            recordAssignment(words.joined(separator: " "))
-        }
+    mutating func recordVariables(in text: String) {
+        for words in Self.tokenize(text) { recordAssignment(words.joined(separator: " ")) }
     }
 
     /// Records a variable if the word has the form `NAME=VALUE`, and returns whether it has that

@@ -8,7 +8,7 @@ internal import RaftPOSIX
 /// could go unnoticed.
 ///
 /// `raftd --check` prints these warnings, and `raftctl init`, `join` and `update` repeat them. They
-/// cover work that `raftd` cannot kill, such as containers and mounts. They also cover related
+/// cover work that `raftd` cannot kill, such as kernel threads and mounts. They also cover related
 /// units that do not start together or in order, and failures that nothing would detect.
 package struct UnitWarnings {
     let units: [UnitSettings]
@@ -35,41 +35,26 @@ package struct UnitWarnings {
     }
 
     private func warnings(about unit: UnitSettings) -> [String?] {
-        let containers = ContainerAnalysis(of: unit, readFile: readFile)
-        return [
-            containers.restartPolicyWarning, containers.crashWarning(cleanup: options.cleanup),
-            containers.podmanAdvice,
-            warningForWorkOutsideCgroup(
-                of: unit, hasContainer: containers.startCommand != nil),
-            helperUnitWarning(about: unit), mountWarning(about: unit),
-            missingStartTimeoutWarning(about: unit),
+        [
+            warningForWorkOutsideCgroup(of: unit), helperUnitWarning(about: unit),
+            mountWarning(about: unit), missingStartTimeoutWarning(about: unit),
         ]
     }
 
     // MARK: Work that raftd cannot kill
 
-    private func warningForWorkOutsideCgroup(of unit: UnitSettings, hasContainer: Bool)
-        -> String?
-    {
+    private func warningForWorkOutsideCgroup(of unit: UnitSettings) -> String? {
         guard unit.remainsAfterExit, !unit.doesNothing,
-            !unit.commandLines(inSetting: "ExecStop").isEmpty
-        else {
-            return nil
-        }
+            !unit.commandLines(inSetting: "ExecStop").isEmpty,
+            ContainerAnalysis(of: unit, cleanup: nil, readFile: readFile).startCommand == nil
+        else { return nil }
         let isNFS = unit.parsedCommands(inSetting: "ExecStart").contains {
             $0.program == "rpc.nfsd"
         }
-        let work: String? =
-            if isNFS {
-                "kernel threads"
-            } else if hasContainer {
-                "a container"
-            } else {
-                nil
-            }
         let subject =
-            work.map { "\(unit.name) starts \($0) outside its control group. That work" }
-            ?? "if \(unit.name) starts work outside its control group, that work"
+            isNFS
+            ? "\(unit.name) starts kernel threads outside its control group. That work"
+            : "if \(unit.name) starts work outside its control group, that work"
         return "\(subject) outlives a lease until ExecStop= has ended it, so keep the stop short"
     }
 

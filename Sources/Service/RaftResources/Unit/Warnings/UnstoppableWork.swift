@@ -2,20 +2,6 @@ internal import RaftPOSIX
 
 // Finds work that a kill of its unit would not reach, and that nothing else would end.
 
-extension UnitSettings {
-    /// Returns why this unit is certain to leave a container running on a former leader, and what
-    /// to change, or `nil` if that is not certain.
-    package func reasonContainerStays(cleanup: String?) -> String? {
-        ContainerAnalysis(of: self, readFile: UnitWarnings.readText).certainDanger(cleanup: cleanup)
-    }
-
-    /// Returns whether the unit's commands start a container that would survive a crash of `raftd`.
-    package func startsUnstoppableContainer(cleanup: String?) -> Bool {
-        ContainerAnalysis(of: self, readFile: UnitWarnings.readText)
-            .crashWarning(cleanup: cleanup) != nil
-    }
-}
-
 extension InstalledUnit {
     /// Returns a warning if a process of the running unit has left the control group.
     ///
@@ -23,15 +9,11 @@ extension InstalledUnit {
     package func escapedProcessWarning(cleanup: String?) -> String? {
         guard cleanup == nil else { return nil }
         let group = ControlGroup(path: controlGroup).relocated
-        // The unit's commands do not reveal a client that a program such as `podman-compose` starts.
-        if group.containsWrappedContainerClient, !settings.startsUnstoppableContainer(cleanup: nil)
-        {
-            return
-                "\(name) runs a container through another program, so the container would survive "
-                + "a crash of raftd. Add a --cleanup that removes it"
+        if group.containsContainerClient {
+            let containers = UnitContainers(of: self, cleanup: nil)
+            return containers.hasNamelessClient ? containers.namelessWarning : nil
         }
-        guard group.hasChildOutside || hasDaemon(outside: group), !group.containsContainerClient
-        else { return nil }
+        guard group.hasChildOutside || hasDaemon(outside: group) else { return nil }
         return "\(name) has started a process outside its control group, which would survive a "
             + "crash of raftd. Start that process directly, for example with User= instead of su, "
             + "or add a --cleanup that ends it"
