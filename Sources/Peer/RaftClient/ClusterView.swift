@@ -54,6 +54,10 @@ package struct ClusterView: Hashable, Sendable {
     /// or recover a cluster without an operator.
     package var mayBootstrap = true
 
+    /// Whether the client's own `cluster.json` leaves a recovery that can lose entries to the
+    /// operator, even without `"bootstrap": false`.
+    package var needsAllPeers = false
+
     /// The `preempt` setting in the client's own `cluster.json`, which turns the failback on.
     package var isPreempting = false
 

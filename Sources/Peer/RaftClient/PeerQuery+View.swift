@@ -29,7 +29,9 @@ extension PeerQuery {
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
-            mayBootstrap: configuration.mayBootstrap, isPreempting: configuration.isPreempting,
+            mayBootstrap: configuration.mayBootstrap,
+            needsAllPeers: configuration.bootstrapConditions.needsAllPeers,
+            isPreempting: configuration.isPreempting,
             clientVersion: ProgramSyntax.version, fileName: configuration.fileName,
             selectingOptions: configuration.selectingOptions, script: configuration.script,
             isCutByScript: configuration.scriptCutFile.map(FileUtilities.exists) ?? false,

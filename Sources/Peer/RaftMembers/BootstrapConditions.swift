@@ -3,13 +3,15 @@ package import Raft
 /// What a cluster file demands before its peers create a new cluster.
 ///
 /// A file with only loopback addresses demands nothing, because its cluster is an experiment on one
-/// machine. The conditions never keep a peer from joining or recovering a cluster that exists.
+/// machine. The conditions never keep a peer from joining a cluster that exists.
 package struct BootstrapConditions: Hashable, Sendable {
     /// Whether every peer in the file must have answered with an empty disk, and not only a
     /// majority.
     ///
     /// Suppose that peer 1 has the store and is cut off, while peers 2 and 3 start with new disks.
     /// They are a majority, so they would run a second copy of the service, with an empty store.
+    ///
+    /// For the same reason, a recovery that can lose a committed entry then needs an operator.
     package var needsAllPeers: Bool
 
     /// Whether the peer must have a signing key, without which any local user could change the

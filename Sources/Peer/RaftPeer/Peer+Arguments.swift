@@ -45,8 +45,8 @@ extension Peer {
     ///     several machines create a cluster only with a key, unless you pass an empty list.
     ///   - electionTimeout: The shortest election timeout, from 200 ms to 3,333 ms.
     ///   - bootstrap: Whether the peers may create a new cluster, or recover from a lost majority.
-    ///     By default they may, but a new cluster on several machines needs all of its peers. With
-    ///     `true`, a majority is enough.
+    ///     By default they may, but on several machines, a new cluster needs all of its peers, and
+    ///     a recovery that can lose a command needs `raftctl recover`. `true` lifts both limits.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
     /// - Throws: ``PeerError/failed(_:)``, which names a wrong argument or a file that cannot be
     ///   used.

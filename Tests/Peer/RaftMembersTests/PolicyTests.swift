@@ -195,6 +195,16 @@ struct PolicyTests {
         #expect(bench.runWithoutLeader(replyingDisks: [2: 12, 3: 13]) == [])
     }
 
+    @Test("if a new cluster needs all peers, a recovery that can lose entries awaits the operator")
+    func awaitsVolumes() {
+        var bench = Bench()
+        bench.file.bootstrapConditions.needsAllPeers = true
+        #expect(
+            bench.runWithoutLeader(replyingDisks: [2: 12, 3: 13]) == [
+                .report(.awaitsManualRecovery)
+            ])
+    }
+
     @Test(
         "the operator's confirmation of the cluster file starts a recovery only if the majority is lost",
         arguments: [([:], .startsRecovery), ([2: 2], .changesNothing)]

@@ -92,6 +92,18 @@ struct ClusterDetectionTests {
         }
     }
 
+    @Test("without a bootstrap setting, peers that lack their volumes are shown both ways out")
+    func missingVolumes() throws {
+        var view = try servingView {
+            $0.loseLeader()
+            $0.changeAll { $0.members = (1...3).map { NodeID($0) } }
+            $0.changeFollowers { $0.mayVote = false }
+        }
+        view.needsAllPeers = true
+        let text = view.verdict.text(of: try #require(view.electionFindings.first))
+        #expect(text.contains("mount their disks") && text.contains("raftctl recover"))
+    }
+
     @Test("a foreign peer, a second cluster and a change of the members each have their finding")
     func membership() throws {
         let members = Question(findings: \.membershipFindings)

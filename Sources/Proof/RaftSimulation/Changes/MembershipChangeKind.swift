@@ -49,7 +49,8 @@ enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
         case .machine: (4, 3)
         case .move, .settings: (1, 1)
         case .recovery: (2, 3)
-        case .volumes, .halves, .damage: (1, 2)
+        case .volumes: (2, 2)
+        case .halves, .damage: (1, 2)
         case .majority, .drained, .renumbering: (1, 3)
         }
     }

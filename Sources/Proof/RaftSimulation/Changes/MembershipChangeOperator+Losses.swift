@@ -81,10 +81,12 @@ extension MembershipChangeOperator {
     /// volumes again.
     ///
     /// The machines that keep their volumes may have missed the last log entries. If a new cluster
-    /// needs all peers, those machines may also be out of reach.
+    /// needs all peers, those machines may also be out of reach. In half of the reboots, only one
+    /// machine keeps its volume, so that a recovery could lose entries.
     mutating func rebootWithMissingVolumes() {
         let all = shuffled(members)
-        let unmounted = Array(all.prefix(1 + generator.number(below: all.count - 1)))
+        let count = generator.oneIn(2) ? all.count - 1 : 1 + generator.number(below: all.count - 1)
+        let unmounted = Array(all.prefix(count))
         if generator.oneIn(2) {
             for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
             runCluster(forMilliseconds: 500...1_000)

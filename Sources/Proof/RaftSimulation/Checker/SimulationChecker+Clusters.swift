@@ -159,14 +159,18 @@ extension SimulationChecker {
 
     /// Checks that a peer was allowed to recover the cluster without an operator's request.
     ///
-    /// The peer's cluster file must permit automatic recovery. In addition, a recovery must not
-    /// drop a voter that is evidently alive. A voter counts as alive if the peer has heard from it
-    /// within the minimum election timeout.
+    /// The peer's cluster file must permit automatic recovery. If the file demands all peers, the
+    /// recovery must be lossless, which `checkFirstLeader` then verifies. In addition, a recovery
+    /// must not drop a voter that is evidently alive. A voter counts as alive if the peer has heard
+    /// from it within the minimum election timeout.
     private func checkAutomaticRecovery(
         _ record: MembershipRecord, by index: Int, _ peers: SimulatedPeers, at now: TrueTime
     ) -> [String] {
         guard peers[index].file.mayBootstrap else {
             return ["it recovers by itself, although its file forbids that"]
+        }
+        if peers[index].file.bootstrapNeedsAllPeers, record.phase != .regrouping {
+            return ["it recovers by itself, although disks with later entries may return"]
         }
         let timeout = peers[index].node.timing.electionTimeout.lowerBound.microseconds
         let alive = peers[index].disk.record?.members.first { member in

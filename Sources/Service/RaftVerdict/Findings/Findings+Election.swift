@@ -61,13 +61,16 @@ extension Finding.Code {
                 """)
     }
 
-    /// Too few members still have their data, and `"bootstrap": false` forbids an automatic
-    /// recovery.
+    /// Too few members still have their data, and the cluster file forbids an automatic recovery.
     package static let disksMissing = Finding.Code(
         "disksMissing", .outage
-    ) { _ in
-        Sentence(
-            "a majority of the members is down or has lost its data, and \(Wording.noBootstrap) forbids an automatic recovery",
+    ) {
+        let obstacle =
+            $0.view.reports.allSatisfy(\.mayBootstrap)
+            ? "a recovery could lose their latest writes"
+            : "\(Wording.noBootstrap) forbids an automatic recovery"
+        return Sentence(
+            "a majority of the members is down or has lost its data, and \(obstacle)",
             remedy:
                 "start the members, or mount their disks; if those are gone for good, run \(.raftctl("recover"))"
         )

@@ -222,7 +222,7 @@ extension StoryTests {
     }
 
     @Test(
-        "if a new cluster needs all peers, two wiped peers wait for the third, and get its data back"
+        "if a new cluster needs all peers, two wiped peers wait for the third and for a recover request"
     )
     func wipedMajorityWaits() throws {
         try begin(three)
@@ -234,8 +234,46 @@ extension StoryTests {
         #expect(world[2].directory.state.isEmpty)
         #expect(world[3].directory.state.isEmpty)
         world.start(world[1])
+        world.run(for: .seconds(4))
+        #expect(world.leader == nil)
+        world.sendQuery(world[1], .recover(gone: []))
         try settle(on: three)
         #expect(world[2].record?.ancestors.count == 1)
+    }
+
+    @Test("if a new cluster needs all peers, writes survive a start of two peers without volumes")
+    func volumesReturn() throws {
+        try begin(three)
+        for machine in world.machines { machine.file.bootstrapNeedsAllPeers = true }
+        world.crash(world[3])
+        world.run(for: .seconds(1))
+        expectWrites()
+        world.isWriting = false
+        world.run(for: .milliseconds(200))
+        let volumes = [1, 2].map { world[$0].directory }
+        for id in [1, 2] { world.wipe(world[id]) }
+        world.start(1...3, with: three)
+        world.run(for: .seconds(10))
+        #expect(world.leader == nil)
+        for (id, volume) in zip([1, 2], volumes) {
+            world.crash(world[id])
+            world[id].directory = volume
+        }
+        world.start(1...3, with: three)
+        try settle(on: three)
+        #expect(world[3].record?.ancestors == [])
+        #expect(world[3].directory.log.last >= volumes[0].log.last)
+    }
+
+    @Test("if a new cluster needs all peers, a cluster of two still replaces a disk by itself")
+    func losslessRecoveryNeedsNoOperator() throws {
+        let two = file(1...2)
+        try begin(two)
+        for machine in world.machines { machine.file.bootstrapNeedsAllPeers = true }
+        world.wipe(world[2])
+        change(to: two)
+        try settle(on: two)
+        expectWrites()
     }
 
     @Test("with bootstrap disabled, a cluster of two that loses a disk waits for a recover request")
