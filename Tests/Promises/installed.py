@@ -22,7 +22,7 @@ from hosts import Host, Manual, run_steps
 from systemd import check, wait
 
 # The sample of the last release, whose invitations must still be accepted.
-LAST_RELEASE = "7dfccc26"
+LAST_RELEASE = "7beeeec7"
 
 INIT = "raftctl init web db1 db2 db3 --unit app --floating-ip 10.0.1.99/24 --check-command true"
 DATA = "/var/lib/raft/web"

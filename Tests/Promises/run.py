@@ -212,7 +212,8 @@ def wait_until_it_votes(stage):
 
 
 def series(text):
-    """The series in Prometheus's text format, each with its labels."""
+    """The series in Prometheus's text format, each with its labels, but without the number of the version."""
+    text = re.sub(r'version="[^"]*"', 'version=""', text)
     return [(name, set(re.findall(r'\w+="[^"]*"', labels)))
             for name, labels in re.findall(r"^(\w+)\{(.*)\}", text, re.MULTILINE)]
 
