@@ -105,10 +105,12 @@ package struct MembersPolicy: Hashable, Sendable {
     }
 
     /// Creates the policy for a node that has just started.
-    package init(for node: RaftNode, hasKeys: Bool, at now: Instant) {
+    ///
+    /// `isFirstStart` says that the cluster is so new that no other peer can have a record of it.
+    package init(for node: RaftNode, hasKeys: Bool, isFirstStart: Bool = false, at now: Instant) {
         self.hasKeys = hasKeys
         let isAlone = node.record?.ids == [node.id] && !node.learners.isEmpty
-        startupWaitEnd = isAlone ? now + node.contactTimeout : .zero
+        startupWaitEnd = isAlone && !isFirstStart ? now + node.contactTimeout : .zero
     }
 
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.

@@ -119,6 +119,7 @@ package struct Daemon: ~Copyable {
         var settings = files.settings
         var generator = SystemGenerator()
         settings.version = options.version
+        settings.newClusterID = FirstStartMarker(cluster: configuration.cluster).take()
         settings.history = HistoryFile(in: options.directory).read()
         var loop = EventLoop(
             ServiceServer(

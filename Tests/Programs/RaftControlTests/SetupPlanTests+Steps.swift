@@ -38,6 +38,7 @@ extension SetupPlanTests {
                 remove multi-user.target.wants/app.service
                 reload systemd
                 releasePort
+                markFirstStart
                 stop app.service as the peer starts
                 start raftd@web.service
                 start the service: --unit app --on-exit resign

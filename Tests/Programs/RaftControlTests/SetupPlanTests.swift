@@ -406,6 +406,13 @@ struct SetupPlanTests {
         #expect(isOrdered([.reloadSystemd, .releasePort, .restartPeer], in: plan))
     }
 
+    @Test("after --force, the first peer waits as after any restart")
+    func forcedInit() throws {
+        let request = try Self.makeInitRequest("--force")
+        let plan = SetupPlan.initializingCluster(request, try setup(), on: plainMachine)
+        #expect(plan.steps.contains(.restartPeer) && !plan.steps.contains(.markFirstStart))
+    }
+
     @Test("an ordinary unit file in a linked directory does not count as a link")
     func linkedDirectory() throws {
         let made = try FileUtilities.makeUniqueDirectory(

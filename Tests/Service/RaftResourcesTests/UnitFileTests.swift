@@ -30,6 +30,19 @@ struct UnitFileTests {
         }
     }
 
+    @Test("the marker of a first start can be used only once, and only if it can be removed")
+    func firstStartMarker() async {
+        await #expect(processExitsWith: .success) {
+            let machine = try FakeMachine()
+            let marker = FirstStartMarker(cluster: "web")
+            try marker.write(clusterID: 7)
+            #expect([marker.take(), marker.take()] == [7, nil])
+            try marker.write(clusterID: 7)
+            try machine.dropRoot()
+            #expect(marker.take() == nil)
+        }
+    }
+
     @Test("a RootDirectory= hides the gate only if the gate file or a program is certainly missing")
     func rootDirectory() async {
         await #expect(processExitsWith: .success) { try Self.checkRootDirectory() }

@@ -192,6 +192,25 @@ def an_unsafe_unit_is_refused_and_fails_the_check(setup):
     host.type(f"raftctl leave risk --undo && systemctl stop risky && rm -r {path} /var/lib/raft/risk*")
 
 
+def only_the_first_start_after_a_plain_init_skips_the_waits(setup):
+    host, unit = setup.first, "/etc/systemd/system/plain.service"
+    host.write(unit, "[Service]\nExecStart=sleep 1d\n")
+
+    def has_waited(line):
+        """Whether the unit has started only after its peer has listened for 4.5 s, less a margin."""
+        host.type(f"{line} && until systemctl -q is-active plain; do sleep 0.1; done")
+        peer, service = (int(host.type(f"systemctl show --value -p ExecMainStartTimestampMonotonic {name}"))
+                         for name in ("raftd@web", "plain"))
+        return service - peer > 4_000_000
+
+    init = "raftctl init web db1 db2 db3 --unit plain"
+    undo = "raftctl leave web --undo && systemctl stop plain && rm -r /var/lib/raft/web*"
+    check(not has_waited(init), "the first start waits for nobody")
+    check(has_waited("systemctl restart raftd@web"), "a restart waits")
+    check(has_waited(f"{undo} && {init} --force"), "the first start waits after --force")
+    host.type(f"{undo} {unit}")
+
+
 def init_and_join_warn_about_units(setup):
     host = setup.first
     host.write("/srv/docker", "#!/bin/sh\n", 0o755)
@@ -429,7 +448,8 @@ def a_former_unit_ends_with_its_peer(setup):
 
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
          a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
-         a_check_that_finds_raftd_is_refused_and_fails_the_check, init_and_join_warn_about_units,
+         a_check_that_finds_raftd_is_refused_and_fails_the_check,
+         only_the_first_start_after_a_plain_init_skips_the_waits, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_acknowledges_ctrl_c_while_it_waits_for_a_unit, leave_finishes_although_the_terminal_hangs_up,
          a_killed_init_can_be_typed_again, join_checks_first,

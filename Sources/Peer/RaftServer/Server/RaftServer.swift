@@ -136,7 +136,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         }
         peers.restoreAddresses(from: settings)
         addressBookSave = AddressBookSaveState(settings)
-        membersPolicy = MembersPolicy(for: node, hasKeys: settings.keys != nil, at: now)
+        membersPolicy = MembersPolicy(
+            for: node, hasKeys: settings.keys != nil, isFirstStart: settings.isFirstStart, at: now)
         recordExchange = MembershipRecordExchange(at: now)
         wallClock = WallClockReading(date: .zero, readTime: now)
         outages = OutageHistory(of: settings.id, restoring: settings.history, at: now)
@@ -151,6 +152,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(reconfiguration, at: now, using: &generator)
         }
         node.restoreEarlierLeasePromise(savedTimeout: settings.promiseDuration, at: now)
+        if settings.isFirstStart { node.forgetLeasePromiseAtFirstStart() }
         if settings.record == nil,
             let mismatch = settings.memory.membershipMismatch(with: node.membership)
         {

@@ -67,6 +67,17 @@ package struct ServerSettings: Hashable, Sendable {
     /// The value is `nil` if none has been saved yet.
     package var record: MembershipRecord?
 
+    /// The id of a cluster that this machine has just created, and of which no peer has run since.
+    ///
+    /// This must never come from the disk, because a restored copy would claim the same.
+    package var newClusterID: UInt64?
+
+    /// Whether the peer is the only member of a new cluster, and so has nobody to wait for.
+    var isFirstStart: Bool {
+        guard let record else { return false }
+        return record.clusterID == newClusterID && record.ids == [id]
+    }
+
     /// Why the saved log cannot be read.
     ///
     /// The value is `nil` if the log is intact.

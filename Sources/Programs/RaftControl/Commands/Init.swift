@@ -19,7 +19,7 @@ extension Flag {
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "how long a leader can be silent before it is replaced, from 200ms to 3333ms (default 3s)")
-    fileprivate static let force = Flag("--force", "continue even if other machines do not respond")
+    static let forceInit = Flag("--force", "continue even if other machines do not respond")
 
     /// The global flags that `init`, `invite` and `leave` do not accept.
     ///
@@ -87,7 +87,7 @@ extension Command {
                 serves as before. With this option, init finishes even if its terminal hangs up, and
                 succeeds if you repeat it.
                 """,
-            flags: ClusterFileEditor.flags + [.fromKeepalived, .force, .untriedCheck, .dryRun]
+            flags: ClusterFileEditor.flags + [.fromKeepalived, .forceInit, .untriedCheck, .dryRun]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             trailingArguments: .init(
@@ -140,7 +140,7 @@ private struct Initialization {
         }
         let setup = try checkThisMachine()
         executor.reservation = try setup.reservePortAndProbeOtherMachines(
-            isForced: context.arguments.has(.force))
+            isForced: request.isForced)
         if isFromKeepalived {
             try executor.keepalived.confirmHoldsAny(of: setup.service.options.addresses)
         }

@@ -21,6 +21,9 @@ struct InitRequest {
     /// The parsed form of `clusterFileText`.
     let file: ClusterConfiguration
 
+    /// Whether `--force` lets `init` go on without having seen that no other machine runs a peer.
+    let isForced: Bool
+
     private var machines: [PeerAddress] { file.peers.map(\.address) }
     private var subject: String { service.kind == .address ? "The address" : "The service" }
     private var timing: Timing { file.timing }
@@ -28,6 +31,7 @@ struct InitRequest {
     /// Reads the arguments, as if they also had a `--floating-ip` for each of `addresses`.
     init(_ arguments: ParsedArguments, addresses: [FloatingAddress] = []) throws {
         name = try arguments.instanceName()
+        isForced = arguments.has(.forceInit)
         try arguments.rejectSecondCheck()
         let further = addresses.flatMap { [Flag.floatingAddress.name, $0.description] }
         service = try ServiceDefinition([]).applying(arguments, and: further)

@@ -169,6 +169,7 @@ struct SetupExecutor {
             try runSystemctl("disable", "--now", paths.peerUnit)
             _ = try? runSystemctl("reset-failed", paths.peerUnit)
         case .stopPeer: try runSystemctl("stop", paths.peerUnit)
+        case .markFirstStart: markFirstStart()
         case .restartPeer: try restartPeer()
         case .reloadPeer: try reloadPeer()
         case .reloadSystemd: try runSystemctl("daemon-reload")
@@ -260,7 +261,15 @@ struct SetupExecutor {
         }
     }
 
+    /// Ignores a failure, because a peer without the marker only starts its service later.
+    private func markFirstStart() {
+        guard let record = installation.installedState.record else { return }
+        try? FirstStartMarker(cluster: paths.name).write(clusterID: record.clusterID)
+    }
+
     private func restartPeer() throws {
+        // A marker is meant for this start alone, even if the peer does not get as far as reading it.
+        defer { FirstStartMarker(cluster: paths.name).take() }
         guard try !CompletedProgram(running: "systemctl", ["restart", paths.peerUnit]).hasSucceeded
         else {
             return

@@ -95,7 +95,7 @@ extension SimulatedCluster {
     /// Creates the server of a machine from the contents of its disk and its cluster file.
     mutating func makeServer(
         _ id: NodeID, at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk,
-        _ file: SimulatedClusterFile
+        _ file: SimulatedClusterFile, newClusterID: UInt64? = nil
     ) -> SimulatedServer {
         let keys = keyRing(of: index, for: file).map {
             KeySettings($0, unsigned: file.keys == .optional ? .accepted : .refused)
@@ -109,6 +109,7 @@ extension SimulatedCluster {
         server.bootstrapConditions = file.bootstrapConditions
         server.disk = disk.id
         server.record = disk.record
+        server.newClusterID = newClusterID
         server.isPaused = disk.isPaused
         server.memory = disk.memory
         server.addressBook = disk.addressBook

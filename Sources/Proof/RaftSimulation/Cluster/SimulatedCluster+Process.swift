@@ -165,8 +165,9 @@ extension SimulatedCluster {
         peers[index].hasStarted = true
         keyFiles.recordKeysLoaded(by: index)
         let earlierTiming = peer.node.timing
+        let marker = peers[index].firstStartMarker.take()
         peers[index].loop = EventLoop(
-            makeServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
+            makeServer(peer.id, at: index, peer.clock, peer.disk, peer.file, newClusterID: marker))
         peers[index].fileAtStart = peer.file
         peers[index].process = .running
         peers[index].wakeTime = .never

@@ -31,6 +31,9 @@ struct SimulatedPeer: Sendable {
 
     var disk: SimulatedDisk
 
+    /// The cluster id that `raftctl init` has left in memory for the daemon's next start.
+    var firstStartMarker: UInt64?
+
     /// The `cluster.json` that is currently on the machine.
     var file: SimulatedClusterFile
 

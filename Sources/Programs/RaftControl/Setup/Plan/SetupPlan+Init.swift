@@ -45,6 +45,7 @@ extension SetupPlan {
         steps += enablePeerSteps(for: setup, on: facts)
         steps += stepsToStopKeepalivedEarly(for: service, on: facts)
         steps.append(.releasePort)
+        if !request.isForced { steps.append(.markFirstStart) }
         steps += startPeerSteps(on: facts)
         steps.append(.awaitService(service, units: setup.units, id: setup.id))
         steps += stepsToRetireKeepalived(for: service, on: facts)

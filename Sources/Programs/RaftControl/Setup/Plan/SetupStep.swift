@@ -36,6 +36,9 @@ enum SetupStep: Equatable {
     // The peer.
     case enablePeer, disablePeer, stopPeer, restartPeer, reloadPeer
 
+    /// Writes the `FirstStartMarker`, with which the next start of the peer waits for nobody.
+    case markFirstStart
+
     // The service's units.
     case reloadSystemd
     case stop(String), start(String), enable(String), disable(String), link(String, as: String)
@@ -126,7 +129,8 @@ enum SetupStep: Equatable {
             case .confirmKeepalivedHasEnded, .awaitClusterAddresses, .awaitKeepalivedReadiness,
                 .awaitKeepalivedAddresses:
                 nil
-            case .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse: nil
+            case .markFirstStart, .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse:
+                nil
             }
         return action.map { "Would \($0)".printable }
     }
