@@ -340,6 +340,8 @@ extension RaftNode {
     mutating func resetVotingRightsAfterRollback(_ step: inout Step) {
         guard !isLeader, durable.votingRights != nil else { return }
         abandonCampaign(&step)
+        // A flush that ends later would otherwise acknowledge the leader without voting rights.
+        role.follower?.following?.deferredReply = nil
         durable.narrowVotingRights(to: nil)
         recovery = VotingRightsRecovery(at: step.now)
         probeForVotingRights(&step)

@@ -45,6 +45,24 @@ extension StoryTests {
         #expect(!settings.isFirstStart)
     }
 
+    @Test("the disk that init has created can come back at any time without a second leader", .long)
+    func restoredAfterFirstStart() throws {
+        for seed in UInt64(1)...20 {
+            let disk = try createCluster(seed: seed)
+            world.start([2, 3], with: three)
+            #expect(startsAtOnce(withMarker: disk.record?.clusterID))
+            try settle(on: three)
+            expectWrites()
+            world.crash(world[1])
+            world.run(for: .milliseconds(50 * Int(seed)))
+            world[1].directory = disk
+            world.start(world[1])
+            world.run(for: .seconds(2))
+            try settle(on: three)
+            #expect(world.violations == [], "seed \(seed)")
+        }
+    }
+
     @Test("a marker that came back with the disk would run the service twice")
     func restoredMarker() throws {
         let disk = try createCluster()
