@@ -52,3 +52,7 @@ int csystem_copy_access(const char *path, int descriptor) {
     }
     return fchmod(descriptor, old.st_mode & 07777);
 }
+
+long csystem_access_list(const char *path, void *list, long size) {
+    return getxattr(path, "system.posix_acl_access", list, size);
+}

@@ -21,10 +21,13 @@ package struct PeerProcesses: Sendable {
     }
 
     /// Whether the check, or a shell script that it calls, searches for processes and finds these.
-    package var areFoundByCheck: Bool { areFoundByCheck(readFile: UnitWarnings.readText) }
+    package var areFoundByCheck: Bool { areFoundByCheck(readFile: ShellAnalysis.makeFileReader()) }
 
     func areFoundByCheck(readFile: @escaping (String) -> String?) -> Bool {
-        let commands = CheckScript.commands(in: check, user: user, readFile: readFile)
+        var scope = ShellScope()
+        scope.variables["USER"] = user
+        let commands = ShellAnalysis(check, in: scope, maximumScriptDepth: 1, readFile: readFile)
+            .commands
         return commands.indices.contains { areFound(by: commands[$0], commands[($0 + 1)...]) }
     }
 

@@ -20,6 +20,17 @@ struct ToolArguments {
         }
     }
 
+    /// Parses the options of a program such as `timeout`, which end at the first operand.
+    init(leading words: ArraySlice<String>, valued: Set<String>) {
+        var rest = words
+        while let word = rest.first, word.hasPrefix("-"), word != "-" {
+            rest.removeFirst()
+            if word == "--" { break }
+            addOptions(in: word, before: &rest, takesValue: valued.contains)
+        }
+        operands = Array(rest)
+    }
+
     /// Adds the options in a word that begins with a dash, and takes a missing value from `rest`.
     mutating func addOptions(
         in word: String, before rest: inout ArraySlice<String>, takesValue: (String) -> Bool

@@ -265,6 +265,9 @@ bool csystem_reserve(int descriptor, long size);
 /// The attributes include the access control list and the SELinux label.
 int csystem_copy_access(const char *path, int descriptor);
 
+/// Reads a file's access control list in the kernel's format, and returns its size in bytes or -1.
+long csystem_access_list(const char *path, void *list, long size);
+
 /// Gets a random number from the kernel, and returns whether that succeeded.
 ///
 /// One system call fetches 32 numbers, which are then buffered. A forked child would repeat its

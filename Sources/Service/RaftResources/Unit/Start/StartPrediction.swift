@@ -125,7 +125,7 @@ private struct RequirementChecker {
     }
 
     private func comesOnlyFromPackage(_ path: String) -> Bool {
-        let isLink = (try? FileOwnership(of: path, followsLink: false))?.isSymbolicLink == true
+        let isLink = (try? FileOwnership(of: path, followsLink: false))?.kind == .symbolicLink
         return !isLink
             && ["/bin", "/sbin", "/usr/bin", "/usr/sbin"].contains(where: path.isAtOrBelow)
     }
