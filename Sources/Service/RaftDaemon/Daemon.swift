@@ -160,7 +160,7 @@ package struct Daemon: ~Copyable {
             program: options.guardOptions.command.first,
             units: options.guardOptions.units, cleanup: options.guardOptions.cleanup,
             cluster: configuration.cluster, directory: options.directory,
-            processes: options.processesSeenByCheck)
+            processes: options.processesSeenByCheck, rootScripts: options.rootScripts)
         if options.watchesConfiguration {
             host.settingsReader = SettingsReader(
                 watching: SettingsFiles.Contents(
@@ -202,6 +202,15 @@ extension DaemonOptions {
                 daemon: ThisProcess.commandLine, guard: [GuardProcess.name] + guardOptions.arguments
             )
         }
+    }
+
+    /// The check, the hook and the cleanup, or `nil` if none of them runs as root.
+    fileprivate var rootScripts: RootScripts? {
+        let commands = [guardOptions.check, onChange, guardOptions.cleanup].compactMap(\.self)
+        guard ProcessID.isRoot, !commands.isEmpty else { return nil }
+        return RootScripts(
+            commands, directory: FileUtilities.realPath("."),
+            environment: Environment.inherited.entries)
     }
 
     /// The reason why the service's command cannot be started, such as a missing executable.

@@ -192,6 +192,29 @@ def an_unsafe_unit_is_refused_and_fails_the_check(setup):
     host.type(f"raftctl leave risk --undo && systemctl stop risky && rm -r {path} /var/lib/raft/risk*")
 
 
+def a_script_that_gives_root_is_refused_and_fails_the_check(setup):
+    host, script, unit = setup.first, "/srv/app/health", "/etc/systemd/system/plain.service"
+    host.write(unit, "[Service]\nExecStart=sleep 1d\n")
+    host.write(script, "#!/bin/sh\nid -un >>/srv/app/who\ntest ! -e /srv/app/sick\n", 0o755)
+    init = "raftctl init web db1 --unit plain --check-timeout 10s"
+    refuses(host, f"{init} --check-command {script}", "/srv/app belongs to raft")
+    host.type(f"{init} --check-command 'systemd-run -qP --wait --collect --uid=raft {script}'")
+    check(set(host.read("/srv/app/who").split()) == {"raft"}, "only the script's user has run it")
+    host.type("raftctl check && touch /srv/app/sick")
+    wait(lambda: "status 1" in host.enter("raftctl", "check").stdout, "the script's failure fails the check", 60)
+
+    host.write("/srv/hook", "#!/bin/sh\n", 0o755)
+    host.type("rm /srv/app/sick && raftctl update web --without check-command --without check-timeout "
+              "--on-change /srv/hook && chown raft /srv/hook && systemctl restart raftd@web")
+    wait(lambda: "change /srv/hook can become root" in host.enter("raftctl", "check").stdout, "check names it", 30)
+    host.type("raftctl wait --ready")
+    host.type("raftctl check", status=1)
+    joins(host, host.enter("raftctl", "invite", "web").stdout)
+    host.type("chown root /srv/hook")
+    wait(lambda: host.enter("raftctl", "check").returncode == 0, "check passes again", 30)
+    host.type(f"raftctl leave web --undo && systemctl stop plain && rm -r {unit} /var/lib/raft/web* /srv/app/*")
+
+
 def only_the_first_start_after_a_plain_init_skips_the_waits(setup):
     host, unit = setup.first, "/etc/systemd/system/plain.service"
     host.write(unit, "[Service]\nExecStart=sleep 1d\n")
@@ -448,7 +471,7 @@ def a_former_unit_ends_with_its_peer(setup):
 
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
          a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
-         a_check_that_finds_raftd_is_refused_and_fails_the_check,
+         a_check_that_finds_raftd_is_refused_and_fails_the_check, a_script_that_gives_root_is_refused_and_fails_the_check,
          only_the_first_start_after_a_plain_init_skips_the_waits, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_acknowledges_ctrl_c_while_it_waits_for_a_unit, leave_finishes_although_the_terminal_hangs_up,

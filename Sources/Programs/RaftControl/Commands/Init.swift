@@ -75,9 +75,9 @@ extension Command {
                 if the service runs here and fails the health check. It does not try a check that
                 mentions a new floating address, a RAFT_ variable or raftctl.
 
-                It also refuses a unit that would leave a container running, a unit whose gate would
-                let another user become root, a second --check-command, and a check that finds raftd
-                itself, as pgrep -f does.
+                It also refuses a unit that would leave a container running, a gate or a script that
+                would let another user become root, a second --check-command, and a check that finds
+                raftd itself, as pgrep -f does.
 
                 With --from-keepalived, init also stops and disables this machine's keepalived, and
                 succeeds only when it has seen the cluster hold the addresses. Without
@@ -160,6 +160,7 @@ private struct Initialization {
         try executor.run(undo)
         guard context.isDryRun else { return nil }
         try request.makeValidatedSetup(on: installation).rejectUnsupportedUnits()
+        try installation.rejectScriptsThatExposeRoot(in: request.service)
         context.console.printNotice(
             "init would first undo an unfinished init, and then begin again")
         return try context.reportDryRun(undo, installation.paths)
@@ -174,6 +175,7 @@ private struct Initialization {
         let addresses = setup.service.options.addresses
         try setup.rejectUnsupportedUnits()
         try setup.rejectCheckThatFindsPeer(installation.paths)
+        try installation.rejectScriptsThatExposeRoot(in: setup.files.service)
         try setup.checkThatNoName(resolvesTo: addresses)
         try setup.checkThatNoNameIsMulticast()
         if let taken = addresses.first(where: LocalNetwork().hasWithLifetime) {

@@ -202,6 +202,11 @@ extension CommandContext {
             in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
         try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
         if arguments.has(.checkCommand) { try setup.rejectCheckThatFindsPeer(installation.paths) }
+        let addsUnit = !Set(setup.files.service.options.units)
+            .isSubset(of: old.service.resolvingUnitAliases.options.units)
+        try installation.rejectScriptsThatExposeRoot(in: setup.files.service) {
+            addsUnit || arguments.has($0)
+        }
         try setup.checkThatNoNameIsMulticast(
             except: old.service.options.addresses.isEmpty
                 ? [] : oldConfiguration.peers.map(\.address))

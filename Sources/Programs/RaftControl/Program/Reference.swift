@@ -130,8 +130,8 @@ extension Raftctl {
               start processes that raftd cannot kill.
             \(unitWarningEntries)
             gateExposesRoot
-              In command: if a gate runs as root, a path through which another user can become
-              root.
+              In command: if a gate, a health check, a hook or a cleanup runs as root, a path
+              through which another user can become root.
             checkFindsPeer
               In command: true if the health check could pass by finding the peer's own processes.
             unchecked

@@ -31,17 +31,21 @@ struct ServiceStartabilityWatch {
     /// program.
     ///
     /// `processes` is `nil` unless the service has a health check, which must not find them.
+    /// `rootScripts` is `nil` unless the peer runs as root and has a script.
     init(
         program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
-        directory: String, processes: PeerProcesses? = nil
+        directory: String, processes: PeerProcesses? = nil, rootScripts: RootScripts? = nil
     ) {
         // Checking a path under an automount would mount a disk that the leader may be using.
         let program = program.flatMap { MountTable.ofThisMachine.isAutomounted($0) ? nil : $0 }
-        guard program != nil || !units.isEmpty || processes != nil else { return }
+        guard program != nil || !units.isEmpty || processes != nil || rootScripts != nil else {
+            return
+        }
         inspector = ServiceInspector(
             program: program, units: units, cleanup: cleanup, cluster: cluster, directory: directory
         )
         inspector?.processes = processes
+        inspector?.rootScripts = rootScripts
     }
 
     /// Periodically checks in the background whether the service could start, and returns the
@@ -87,6 +91,8 @@ private struct ServiceInspector: Sendable {
     private var leavesContainer = false
     var processes: PeerProcesses?
     private var checkFindsPeer = false
+    var rootScripts: RootScripts?
+    private var exposedScript: String?
     private let accounts = AccountCache()
     private var disproved: DisprovedDoubtsFile
     var doubtsToSave: [String] = []
@@ -144,6 +150,7 @@ private struct ServiceInspector: Sendable {
                 startBlocker: program.flatMap { LaunchConfiguration.launchProblem(ofProgram: $0) })
             : next.inspectionOfUnits
         result.checkFindsPeer = next.checkFindsPeer
+        result.pathThatExposesRoot = result.pathThatExposesRoot ?? next.exposedScript
         next.result = result
         return next
     }
@@ -170,6 +177,7 @@ private struct ServiceInspector: Sendable {
                 != nil
         }
         checkFindsPeer = processes?.areFoundByCheck == true
+        exposedScript = rootScripts?.findExposure()?.weakness.file
         nextReading = Instant.now + .seconds(5)
     }
 

@@ -32,7 +32,8 @@ package struct ServiceInspection: Hashable, Sendable {
     /// none.
     ///
     /// The lease check of a systemd unit (its gate) sometimes has to run as root. A user who can
-    /// change this path can make the check load their own code.
+    /// change this path can make the check load their own code. The path can also be a script that
+    /// the peer runs as root.
     package var pathThatExposesRoot: String?
 
     /// Whether the health check could pass by finding the peer's own processes.

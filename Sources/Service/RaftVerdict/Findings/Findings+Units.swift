@@ -50,7 +50,7 @@ extension Finding.Code {
                 : installPrintedGate)
     }
 
-    /// Another user could gain root by changing a path that a unit's gate depends on.
+    /// Another user could gain root by changing a script, or a path that a unit's gate depends on.
     ///
     /// The gate is the systemd drop-in that checks the leader lease, and here it runs as root.
     package static let gateExposesRoot = Finding.Code(
@@ -58,8 +58,10 @@ extension Finding.Code {
         detection: .peers(groupedBy: { $0.command?.pathThatExposesRoot })
     ) {
         Sentence(
-            "the gate on \($0.names) runs as root, so a user who can change \($0.detail) can become root",
-            remedy: "let only root change that path and its directories")
+            "a script or a gate on \($0.names) runs as root, so a user who can change \($0.detail) can become root",
+            remedy:
+                "let only root change that path and its directories, or run a script as its owner with systemd-run --uid"
+        )
     }
 
     /// A unit has work outside its control group that nothing would end after a kill.

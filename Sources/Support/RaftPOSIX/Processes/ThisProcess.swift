@@ -143,5 +143,5 @@ package struct Environment: Hashable, Sendable {
     }
 
     /// The variables as `NAME=VALUE` strings, which is the form that `execve` expects.
-    var entries: [String] { variables.map { "\($0.key)=\($0.value)" } }
+    package var entries: [String] { variables.map { "\($0.key)=\($0.value)" } }
 }
