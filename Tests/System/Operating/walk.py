@@ -372,6 +372,8 @@ def write_the_files(walk):
 
 def the_command_ends_with_a_frozen_peer(walk):
     leader = walk.leader()
+    timeouts = {host: host.type("systemctl show --value -p WatchdogUSec raftd@web").strip() for host in walk.hosts}
+    check(timeouts.pop(leader) == "2.500000s" and set(timeouts.values()) == {"0"}, f"a follower is watched: {timeouts}")
     peer = leader.type("systemctl show --value -p MainPID raftd@web").strip()
     command = leader.type("pgrep -f '^python3 -m http.server'").strip()
     leader.type(f"kill -STOP {peer} $(pgrep -P {peer})")

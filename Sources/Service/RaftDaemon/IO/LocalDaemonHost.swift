@@ -119,7 +119,14 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         if let outcome = settingsReader.takeOutcome(isAccepted: server.peer.isReloadAccepted) {
             reloadOutcomeFile?.write(outcome)
         }
+        notifyWatchdog(about: server)
         return try collectLocalInputs()
+    }
+
+    private mutating func notifyWatchdog(about server: HostedServer) {
+        let isRunning = server.serviceLeaseEnd != .zero
+        guard let text = watchdog.advance(isServiceRunning: isRunning, at: now) else { return }
+        ServiceManager.notify(text)
     }
 
     mutating func collectLocalInputs() throws(HostFailure) -> [ServiceInput] {
@@ -136,7 +143,6 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         }
         if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.advance(at: now) }
         if let inspection = serviceWatch.advance(at: now) { inputs.append(inspection) }
-        watchdog.advance(at: now)
         historyWriter?.advance()
         let isGuardDue = guardDriver.deadline.map { now >= $0 } ?? false
         if isGuardDue || peerIO.isReady(guardDriver.descriptor) {
@@ -191,7 +197,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     }
 
     mutating func perform(_ actions: ServiceActions, of server: HostedServer) -> [ServiceInput] {
-        perform(actions) + storeDriver.respondToClients(actions, of: server)
+        // The watchdog must be armed before the guard is ordered to start the service.
+        notifyWatchdog(about: server)
+        return perform(actions) + storeDriver.respondToClients(actions, of: server)
     }
 
     /// Performs all of the server's actions, except for responding to the clients of the store's
