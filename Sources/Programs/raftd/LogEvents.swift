@@ -239,7 +239,7 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         segmentsDropped (warning)
           The path to a peer drops batched datagrams, so they are sent one by one. Fields: other.
         shutdownDelayed (info)
-          The machine shuts down, but the peer stays until the leader has stopped the service.
+          The peer was told to stop, but stays until the leader has stopped the service.
         signalReceived (info)
           The peer has received a signal. Fields: signal.
         snapshotEmpty (error)

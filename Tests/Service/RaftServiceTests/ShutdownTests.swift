@@ -36,10 +36,9 @@ struct ShutdownTests {
         #expect(rig.messages(of: "stopped").count == 1)
     }
 
-    @Test("a follower exits at once with status 0 on SIGTERM")
+    @Test("a peer without a leader exits at once with status 0 on SIGTERM")
     func follower() {
         var rig = rig()
-        rig.heartbeat(from: 2)
         rig.take(.signal(.terminate))
         #expect(rig.actions.exitStatus == 0)
         #expect(rig.actions.notifications == [.stopping])
@@ -195,6 +194,22 @@ struct ShutdownTests {
         #expect(rig.actions.exitStatus == nil)
         rig.pass(.seconds(9))
         #expect(!rig.server.node.isWillingToLead(at: rig.now))
+    }
+
+    @Test("a waiting follower that is handed the leadership starts nothing, and tells its hook")
+    func lateHandOver() {
+        var rig = rig(hasHook: true)
+        rig.isWillingToLead = false
+        rig.prepareWork()
+        rig.heartbeat(from: 2)
+        rig.take([.hookEnded, .signal(.terminate)])
+        rig.hear(.timeoutNow(TimeoutNow(term: Term(5), leader: NodeID(2), lease: .zero)), from: 2)
+        rig.replyAsPeers()
+        rig.take(.hookEnded)
+        rig.leadOn(for: .seconds(2))
+        #expect(rig.notices.map(\.leader) == [NodeID(2), NodeID(1), nil])
+        #expect(!rig.orders.contains { if case .start = $0 { true } else { false } })
+        #expect(rig.take(.hookEnded).exitStatus == 0)
     }
 
     @Test("during shutdown, a hung hook is killed after ten seconds, and the peer exits")

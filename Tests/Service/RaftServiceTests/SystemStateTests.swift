@@ -9,18 +9,18 @@ import Testing
 
 /// Tests of a follower whose machine is booting or shutting down.
 @Suite struct SystemStateTests {
-    /// Shuts down the machine of a follower of peer 2, and returns the seconds until the follower
-    /// exits.
+    /// Stops a follower of peer 2, and returns the seconds until the follower exits.
     ///
     /// `leader` returns the leader's state report for each second, or `nil` if the leader does not
     /// reply.
     private func secondsUntilExit(
-        of rig: inout Rig, leader: (Int) -> StateReport?
+        of rig: inout Rig, in state: SystemState = .stopping, leader: (Int) -> StateReport?
     ) -> Int {
         let start = rig.now
         var seconds: Int { Int((rig.now - start).components.seconds) }
         rig.heartbeat(from: 2)
-        rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
+        rig.take([.systemStateChanged(state), .signal(.terminate)])
+        rig.take(.tick)
         while rig.actions.exitStatus == nil, seconds < 200 {
             for datagram in rig.actions.datagrams {
                 guard case .query(.state, let sequence)? = try? Rig.codec.decode(datagram.bytes),
@@ -70,6 +70,27 @@ import Testing
         rig.take(.inspected(inspection))
         #expect(secondsUntilExit(of: &rig) { _ in stopping } == 36, "the unit's limit counts")
         #expect(rig.messages(of: "shutdownDelayed").count == 1)
+    }
+
+    @Test("at a plain stop, a follower waits a second for the leader's stop, and then for its end")
+    func plainStop() {
+        var leader = Rig.running()
+        let running = leader.state()
+        leader.take(.signal(.terminate))
+        let stopping = leader.state()
+        var withoutService = running
+        withoutService?.command = nil
+        let cases: [(String, exit: Int, (Int) -> StateReport?)] = [
+            ("the leader runs on", 1, { _ in running }),
+            ("the leader does not answer", 1, { _ in nil }),
+            ("the cluster has no service", 0, { _ in withoutService }),
+            ("all stop at once", 6, { $0 < 6 ? stopping : running }),
+            ("the leader stops a second later", 7, { (1..<7).contains($0) ? stopping : running }),
+        ]
+        for (name, exit, state) in cases {
+            var rig = Rig.withService()
+            #expect(secondsUntilExit(of: &rig, in: .running, leader: state) == exit, "\(name)")
+        }
     }
 
     @Test(

@@ -2,8 +2,8 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-/// Keeps a follower running while its machine shuts down, in case the leader's machine is shutting
-/// down too.
+/// Keeps a follower running for a while after its stop signal, in case the leader is being stopped
+/// too.
 ///
 /// Suppose that a UPS shuts down peers 1, 2 and 3, and that the database on leader 1 needs a minute
 /// to save its data. If peers 2 and 3 exited at once, peer 1 would lose its lease and kill the
@@ -11,6 +11,7 @@ internal import RaftServer
 struct FollowerShutdownDelay: Hashable, Sendable {
     /// The time at which the wait ends, regardless of what the leader reports.
     private let limit: Instant
+    private let initialWait: Duration
     private var term: Term
     /// The time until which the follower waits for the leader to begin stopping its service.
     private var initialWaitEnd: Instant
@@ -21,10 +22,16 @@ struct FollowerShutdownDelay: Hashable, Sendable {
     private var stopReportExpiry: Instant?
     private var nextQuery: Instant
 
-    /// How long a follower waits for the leader to begin stopping its service.
+    /// How long a follower whose machine shuts down waits for the leader to begin stopping its
+    /// service.
     ///
     /// The machines do not get their shutdown signals at the same moment.
-    static let initialWait = Duration.seconds(4)
+    static let waitAtShutdown = Duration.seconds(4)
+
+    /// The same wait if only `raftd` is stopped, which is short because it slows every restart.
+    ///
+    /// It leaves time for the reply to the query that is sent after one second.
+    static let waitAtPlainStop = Duration.milliseconds(1_100)
 
     /// The interval between queries to the leader.
     ///
@@ -47,10 +54,11 @@ struct FollowerShutdownDelay: Hashable, Sendable {
     ///
     /// `longestStop` is the time that the service may take to stop, or `nil` if this peer does not
     /// know it.
-    init(in term: Term, longestStop: Duration?, at now: Instant) {
+    init(in term: Term, initialWait: Duration, longestStop: Duration?, at now: Instant) {
+        self.initialWait = initialWait
         self.term = term
         limit = now + min(longestStop ?? Self.longestStop, Self.longestStop) + Self.margin
-        initialWaitEnd = now + Self.initialWait
+        initialWaitEnd = now + initialWait
         nextQuery = now
     }
 
@@ -80,7 +88,7 @@ struct FollowerShutdownDelay: Hashable, Sendable {
         // A new leader may have started the service just before its own machine shuts down.
         if peer.node.leader != nil, peer.node.durable.term != term {
             term = peer.node.durable.term
-            initialWaitEnd = step.now + Self.initialWait
+            initialWaitEnd = step.now + initialWait
         }
         switch peer.takeServiceStateReply() {
         case nil: break

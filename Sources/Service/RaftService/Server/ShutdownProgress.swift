@@ -6,6 +6,8 @@ internal import RaftServer
 struct ShutdownProgress: Hashable, Sendable {
     /// The status with which `raftd` will exit.
     let status: Int32
+    /// Whether the peer was following a leader when the shutdown began.
+    let wasFollowing: Bool
     var stage = Stage.handingOver
 
     /// The delay that keeps this follower running until the leader has stopped its service.
@@ -58,13 +60,31 @@ extension ServiceServer {
 
     /// Begins an orderly shutdown, at the end of which `raftd` exits with the given status.
     mutating func beginShutdown(status: Int32, _ step: inout ServiceStep) {
-        shutdown = ShutdownProgress(status: status)
+        let isFollowing = !peer.node.isLeader && peer.node.hasRecentLeaderContact(at: step.now)
+        shutdown = ShutdownProgress(status: status, wasFollowing: isFollowing)
         step.actions.notifications.append(.stopping)
         if let plan = command?.settings.plan, plan.service == .units {
             step.actions.notifications.append(.extendTimeout(plan.plannedGrace))
         }
         peer.beginShutdown(&step.peer)
         command?.exitUrgency = .orderly
+    }
+
+    /// How long this peer waits for the leader to begin stopping the service, or `nil` if it may
+    /// exit at once.
+    private var initialWaitForLeader: Duration? {
+        if systemState == .stopping { return FollowerShutdownDelay.waitAtShutdown }
+        // A leader that has just handed over knows that its successor was not being stopped.
+        guard shutdown?.wasFollowing == true, peer.node.isMember else { return nil }
+        return FollowerShutdownDelay.waitAtPlainStop
+    }
+
+    /// Tells the hook that there is no leader, if this peer has found nobody to take over.
+    private mutating func notifyHookIfStillLeader() {
+        guard peer.node.isLeader else { return }
+        let term = peer.node.durable.term
+        notifier?.enqueue(
+            LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
     }
 
     /// Advances the shutdown once the peer has handed over leadership.
@@ -74,24 +94,23 @@ extension ServiceServer {
         guard peer.isReadyToExit else { return }
         if shutdown?.stage == .handingOver {
             shutdown?.stage = .finalTasks
-            // If this peer still leads, no other peer could take over, so the hook's last report
-            // says that there is no leader.
-            let term = peer.node.durable.term
-            if peer.node.isLeader {
-                notifier?.enqueue(
-                    LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
-            } else if systemState == .stopping {
+            notifyHookIfStillLeader()
+            if !peer.node.isLeader, let wait = initialWaitForLeader {
                 shutdown?.followerDelay = FollowerShutdownDelay(
-                    in: term, longestStop: command?.longestStop, at: step.now)
+                    in: peer.node.durable.term, initialWait: wait,
+                    longestStop: command?.longestStop, at: step.now)
             }
         }
         if shutdown?.stage == .finalTasks {
-            notifier?.advance(&step)
             if var delay = shutdown?.followerDelay {
                 let keepsWaiting = delay.shouldKeepWaiting(on: &peer, &step)
                 shutdown?.followerDelay = keepsWaiting ? delay : nil
-                if keepsWaiting { return }
+                // A hand-over that was already on its way makes a waiting follower the leader. It
+                // starts no service, and passes the leadership on if it can.
+                if !keepsWaiting { notifyHookIfStillLeader() }
             }
+            notifier?.advance(&step)
+            guard shutdown?.followerDelay == nil else { return }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }
             step.log(.stopped)
             shutdown?.stage = .done
