@@ -50,13 +50,19 @@ extension Preflight {
     }
 
     /// Warns if a tunnel to the other peers may stop before this peer at a shutdown.
+    ///
+    /// A setup command is told the tunnel's units instead, if they are known, and orders the peer
+    /// after them.
     mutating func checkTunnels() {
         let peers = runOptions.configuration.peers.compactMap { lookUp($0.address).first }
         let tunnels = Tunnel.all(leadingTo: peers)
         let file = runOptions.configurationPath.lastPathComponent
         guard !tunnels.isEmpty, let unit = PeerUnit(instance: String(file.dropLast(".json".count)))
         else { return }
-        for warning in tunnels.compactMap({ $0.orderWarning(for: unit) }) {
+        for tunnel in tunnels {
+            let units = runOptions.isBeforeSetup ? tunnel.unitsToStart(before: unit) : []
+            report.tunnelUnits += units
+            guard units.isEmpty, let warning = tunnel.orderWarning(for: unit) else { continue }
             report.add(.doubtful, warning)
         }
     }

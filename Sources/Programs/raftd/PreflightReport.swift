@@ -7,6 +7,9 @@ struct PreflightReport {
     private var problems: [String] = []
     private var warnings: [String] = []
 
+    /// The units that `raftctl` must order the peer after, because they bring up its tunnels.
+    var tunnelUnits: [String] = []
+
     var lines: [String] { checklist.lines }
     var isGood: Bool { checklist.hasPassed }
 
@@ -14,6 +17,7 @@ struct PreflightReport {
         JSONWriter.objectLine { json in
             json.write(texts: problems, "problems")
             json.write(texts: warnings, "warnings")
+            if !tunnelUnits.isEmpty { json.write(texts: tunnelUnits, "tunnelUnits") }
         }
     }
 

@@ -34,4 +34,17 @@ struct TunnelTests {
             #expect(warning?.split(separator: " ").last == advice)
         }
     }
+
+    @Test("the peer is ordered after each unit of the interface, unless that would form a cycle")
+    func unitsToStartFirst() {
+        let after = [
+            "late@wg0.service": "multi-user.target", "loop@wg0.service": "raftd@wg0.service",
+            "raftd@wg0.service": "basic.target", "wg-quick@wg0.service": "network-online.target",
+            "wg-quick@wg1.service": "network-online.target",
+        ]
+        let units = Tunnel(interface: "wg0").unitsToStartFirst(
+            peer: "raftd@wg0.service", activeUnits: after.keys.sorted()
+        ) { .list([.list([.text("After"), .list([.text(after[$0] ?? "")])])]) }
+        #expect(units == ["wg-quick@wg0.service"])
+    }
 }

@@ -128,6 +128,19 @@ def init_and_update_warn_of_an_address_in_a_tunnel(setup):
     host.type("raftctl leave vpn --undo && rm -r /var/lib/raft/vpn* && ip link delete wg0")
 
 
+def init_orders_the_peer_after_its_tunnel(setup):
+    host = setup.first
+    host.write("/etc/systemd/system/vpn@.service", "[Service]\nExecStart=sleep 1d\n")
+    host.type("ip link add tun7 up type vxlan id 7 dstport 4789 && ip address add 10.8.0.11/24 dev tun7")
+    said = host.type("systemctl start vpn@tun7 && raftctl init vpn 10.8.0.11 --election-timeout 300ms")
+    check("tunnel" not in said, said)
+    order = "systemctl show --value -p After raftd@vpn"
+    check("vpn@tun7.service" in host.type(order), "the peer starts after the tunnel")
+    host.type("systemctl stop vpn@tun7 && systemctl is-active raftd@vpn && raftctl leave vpn --undo")
+    check("vpn@tun7.service" not in host.type(order), "leave removes the line")
+    host.type("rm -r /var/lib/raft/vpn* /etc/systemd/system/vpn@.service && ip link delete tun7")
+
+
 def a_check_that_times_out_is_answered_with_its_option(setup):
     host = setup.first
     init = "raftctl init slow db1 --floating-ip 10.0.1.98 --check-command 'test ! -e /srv/rush || sleep 60'"
@@ -470,6 +483,7 @@ def a_former_unit_ends_with_its_peer(setup):
 
 
 STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
+         init_orders_the_peer_after_its_tunnel,
          a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
          a_check_that_finds_raftd_is_refused_and_fails_the_check, a_script_that_gives_root_is_refused_and_fails_the_check,
          only_the_first_start_after_a_plain_init_skips_the_waits, init_and_join_warn_about_units,

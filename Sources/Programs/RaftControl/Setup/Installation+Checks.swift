@@ -42,7 +42,7 @@ extension Installation {
         let service = service.resolvingUnitAliases
         let line = try validatedExecStartLine()
         let checkedService = service == files.service ? checked?.service.resolvingUnitAliases : nil
-        let warnings = try runPreflightCheck(
+        let (warnings, tunnelUnits) = try runPreflightCheck(
             checked ?? files, checkedService ?? service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
         // A unit with the gates of two clusters could only run while the same machine leads both
@@ -71,7 +71,7 @@ extension Installation {
         }
         return ValidatedSetup(
             files: files, configuration: configuration, id: id, service: service, gates: gates,
-            execStart: line, warnings: warnings)
+            execStart: line, warnings: warnings, tunnelUnits: tunnelUnits)
     }
 
     /// Returns the `ExecStart=` line of the peer's unit, after checking that `raftd` accepts its
@@ -94,13 +94,11 @@ extension Installation {
             status: .badConfiguration)
     }
 
-    /// Runs `raftd --check` on temporary copies of the new files, and returns its warnings or
+    /// Runs `raftd --check` on temporary copies of the new files, and returns its findings or
     /// throws its errors.
     private func runPreflightCheck(
         _ files: SharedClusterFiles, _ service: ServiceDefinition, with raftd: String
-    ) throws
-        -> [String]
-    {
+    ) throws -> (warnings: [String], tunnelUnits: [String]) {
         let directory =
             isDryRun
             ? try FileUtilities.makeUniqueDirectory(Self.scratchDirectory + ".")
@@ -131,7 +129,7 @@ extension Installation {
                 "this machine cannot run the peer: \(problems.joined(separator: "; "))",
                 status: .badConfiguration)
         }
-        return reportedMessages("warnings")
+        return (reportedMessages("warnings"), report?["tunnelUnits"]?.texts ?? [])
     }
 
     /// Returns the name of another cluster on this machine that already controls the given systemd

@@ -35,5 +35,8 @@ struct ValidatedSetup {
     /// The warnings of `raftd --check`, with one sentence per element.
     var warnings: [String] = []
 
+    /// The active units that bring up the tunnels through which the peers talk.
+    var tunnelUnits: [String] = []
+
     var units: [UnitName] { gates.map(\.unit) }
 }

@@ -103,7 +103,22 @@ extension SetupPlan {
         let dropIn = setup.service.dropInText(
             basedOn: setup.execStart, gates: gates,
             othersAddresses: isWitness && hasNames ? setup.files.service.options.addresses : [])
-        return steps + [.write(facts.paths.dropIn, text: dropIn)]
+        let order = tunnelSection(for: setup, on: facts)
+        return steps + [.write(facts.paths.dropIn, text: dropIn + order)]
+    }
+
+    /// Returns the end of the peer's drop-in, which makes a tunnel outlast the peer at a shutdown.
+    ///
+    /// It has no `Requires=`, because a failure or a restart of the tunnel must not stop the peer.
+    private static func tunnelSection(for setup: ValidatedSetup, on facts: MachineFacts) -> String {
+        let start = "[Unit]\nAfter="
+        let serviceUnits = setup.units.map(\.description)
+        let units = setup.tunnelUnits.filter { !serviceUnits.contains($0) }
+        guard units.isEmpty else { return start + units.joined(separator: " ") + "\n" }
+        // A tunnel that is down at the moment is not found, so the line that it has got stays.
+        let lines = facts.files[facts.paths.dropIn]?.text.split(separator: "\n") ?? []
+        let section = lines.suffix(2).map { $0 + "\n" }.joined()
+        return section.hasPrefix(start) ? section : ""
     }
 
     /// Returns the steps that enable the peer's systemd unit, and keep the service's own units from

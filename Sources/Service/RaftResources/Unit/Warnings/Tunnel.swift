@@ -24,6 +24,25 @@ package struct Tunnel {
             || lines.map(String.init).contains(where: (types + kinds).contains)
     }
 
+    /// Returns the active units that are named after the interface, such as `wg-quick@wg0`.
+    private func units(among activeUnits: [String]) -> [String] {
+        // A cluster may have the name of its tunnel.
+        activeUnits.filter { $0.hasSuffix("@\(interface).service") && !$0.hasPrefix("raft") }
+    }
+
+    /// Returns the tunnel's units that the peer can be ordered after.
+    ///
+    /// A unit that starts after the peer is left out. The two would form a cycle, which systemd
+    /// breaks at boot by starting only one of them.
+    func unitsToStartFirst(peer: String, activeUnits: [String], properties: (String) -> BusValue)
+        -> [String]
+    {
+        let later = [peer, "multi-user.target", "graphical.target"]
+        return units(among: activeUnits).filter {
+            !properties($0)["After"].texts.contains(where: later.contains)
+        }
+    }
+
     /// Returns a warning if systemd may stop the tunnel before the peer.
     func orderWarning(peer: String, activeUnits: [String], properties: (String) -> BusValue)
         -> String?
@@ -33,7 +52,7 @@ package struct Tunnel {
             "the peers talk through the tunnel \(interface.printable). If it stops first at a "
             + "shutdown, the service is killed before it has finished stopping"
         let edit = "run systemctl edit \(peer.shellQuoted), and add under [Unit]: After="
-        guard let unit = activeUnits.first(where: { $0.hasSuffix("@\(interface).service") }) else {
+        guard let unit = units(among: activeUnits).first else {
             // The packaged unit is ordered after no other services than systemd's own.
             let isOrderedByHand = earlier.contains {
                 $0.hasSuffix(".service") && !$0.hasPrefix("systemd-")
@@ -66,12 +85,22 @@ extension Tunnel {
 
     /// Returns a warning if this machine's systemd may stop the tunnel before the peer.
     package func orderWarning(for peer: PeerUnit) -> String? {
+        orderWarning(
+            peer: peer.name.description, activeUnits: Self.readActiveUnits(),
+            properties: UnitWarnings.readProperties)
+    }
+
+    /// Returns the tunnel's units on this machine that the peer can be ordered after.
+    package func unitsToStart(before peer: PeerUnit) -> [String] {
+        unitsToStartFirst(
+            peer: peer.name.description, activeUnits: Self.readActiveUnits(),
+            properties: UnitWarnings.readProperties)
+    }
+
+    private static func readActiveUnits() -> [String] {
         let replies = try? SystemdConnection().sendAndWait(
             [.managerMethodCall("ListUnits")], until: .now + SystemdConnection.timeout)
         let entries = replies?.first?.body[0].list ?? []
-        return orderWarning(
-            peer: peer.name.description,
-            activeUnits: entries.filter { $0[3].text == "active" }.map { $0[0].text }.sorted(),
-            properties: UnitWarnings.readProperties)
+        return entries.filter { $0[3].text == "active" }.map { $0[0].text }.sorted()
     }
 }
