@@ -102,4 +102,33 @@ struct BackupTests {
             }
         }
     }
+
+    @Test(
+        "an export from outside the file's group keeps its access list, and gives its own group nothing",
+        .enabled(if: ProcessID.isRoot, "needs the right to change its user"))
+    func accessList() async {
+        await #expect(processExitsWith: .success) {
+            let folder = try FileUtilities.makeUniqueDirectory("/tmp/raft-backups.")
+            defer { try? FileManager.default.removeItem(atPath: folder) }
+            // The owner and user 4242 may write, and the owning group has the given rights.
+            func list(group: UInt8) -> [UInt8] {
+                let entries: [(tag: UInt8, rights: UInt8)] = [
+                    (1, 6), (2, 6), (4, group), (16, 6), (32, 0),
+                ]
+                return [2, 0, 0, 0]
+                    + entries.flatMap { tag, rights -> [UInt8] in
+                        [tag, 0, rights, 0] + (tag == 2 ? [146, 16, 0, 0] : [255, 255, 255, 255])
+                    }
+            }
+            let (file, name) = ("\(folder)/file", "system.posix_acl_access")
+            try FileUtilities.write("old", to: file)
+            var stored = list(group: 4)
+            try #require(unsafe setxattr(file, name, stored, stored.count, 0) == 0)
+            try #require(unsafe chown(folder, 4_242, 4_242) == 0 && setgroups(0, nil) == 0)
+            try #require(setgid(4_242) == 0 && setuid(4_242) == 0)
+            #expect(try !FileUtilities.replace(file, with: [1]))
+            #expect(unsafe getxattr(file, name, &stored, stored.count) == stored.count)
+            #expect(stored == list(group: 0))
+        }
+    }
 }

@@ -153,6 +153,10 @@ def a_refused_reload_fails():
     check(show("MainPID") == process, "the peer runs on")
 
 
+def access_list(entries):
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *one) for one in entries)
+
+
 def keeps_secrets_in_private_files():
     call("raftctl", "put", "token", "secret", "--timeout", "10s")
     for command in ("invite test", "export --timeout 10s"):
@@ -160,7 +164,7 @@ def keeps_secrets_in_private_files():
         check(os.stat("/run/saved").st_mode & 0o777 == 0o600, f"{command} leaves its file open")
     # The owner, the user 1 and the mask may read, but not the group, which the mode alone would admit.
     entries = ((1, 6, 0), (2, 4, 1), (4, 0, 0), (16, 4, 0), (32, 0, 0))
-    os.setxattr("/run/saved", ACCESS_LIST, struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *one) for one in entries))
+    os.setxattr("/run/saved", ACCESS_LIST, access_list(entries))
     os.chown("/run/saved", 2, 3)
 
     def access():
@@ -169,6 +173,11 @@ def keeps_secrets_in_private_files():
     before = access()
     call("raftctl", "export", "--output", "/run/saved", "--timeout", "10s")
     check(access() == before, f"a replaced export has {access()} instead of {before}")
+    # Without this capability, root cannot give the new file to the group 3, whose right to read must not pass to root's.
+    os.chown("/run/saved", 0, 3)
+    os.setxattr("/run/saved", ACCESS_LIST, access_list((*entries[:2], (4, 4, 0), *entries[3:])))
+    said = call("setpriv", "--bounding-set=-chown", "raftctl", "export", "--output", "/run/saved", "--timeout", "10s")
+    check(access() == (0, 0, *before[2:]) and "could not keep its group" in said, f"{access()}: {said}")
     os.remove("/etc/raft/test.setup")
 
 

@@ -51,11 +51,16 @@ extension CommandContext {
                 "the store is empty, so \(path.printable) stays as it is; if the store should be "
                     + "empty, remove that file or name another one")
         }
+        let keepsAccess: Bool
         do throws(SystemError) {
-            try FileUtilities.replace(path, with: bytes, newPermissions: 0o600)
+            keepsAccess = try FileUtilities.replace(path, with: bytes, newPermissions: 0o600)
         } catch {
             throw CommandError(
                 "cannot write \(path.printable): \(error.number)", status: .systemCallFailed)
         }
+        guard !keepsAccess else { return }
+        console.printNotice(
+            "warning: \(path.printable) could not keep its group or its permissions, so some "
+                + "users may no longer read it; export as root or as a member of that group")
     }
 }

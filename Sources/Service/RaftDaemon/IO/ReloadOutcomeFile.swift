@@ -35,6 +35,6 @@ package struct ReloadOutcomeFile {
     /// Replaces the outcome, and ignores a failure, which must not end the peer.
     func write(_ outcome: Outcome) {
         let text = "\(outcome.readAt.microseconds) \(outcome.isAccepted)"
-        try? FileUtilities.replace(path, with: Array(text.utf8))
+        _ = try? FileUtilities.replace(path, with: Array(text.utf8))
     }
 }

@@ -262,7 +262,8 @@ bool csystem_reserve(int descriptor, long size);
 
 /// Gives an open file the owner, the permissions and the extended attributes of the file at `path`.
 ///
-/// The attributes include the access control list and the SELinux label.
+/// The attributes include the access control list and the SELinux label. If only the group cannot be
+/// kept, the call fails after it has copied the rest.
 int csystem_copy_access(const char *path, int descriptor);
 
 /// Reads a file's access control list in the kernel's format, and returns its size in bytes or -1.

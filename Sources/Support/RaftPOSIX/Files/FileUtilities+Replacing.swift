@@ -14,27 +14,31 @@ extension FileUtilities {
     /// `newPermissions`, less the umask. If the path is a symbolic link, the link is kept and its
     /// target is replaced. A pipe or a device cannot be replaced, so it is simply written to.
     ///
+    /// - Returns: False if the file could not keep its group or its permissions. Some file systems
+    ///   have no permissions, and only a member may give a file to a group.
     /// - Throws: ``SystemError``, if the file or its directory cannot be written.
+    @discardableResult
     package static func replace(
         _ path: String, with bytes: [UInt8], newPermissions: UInt32 = 0o666
-    ) throws(SystemError) {
+    ) throws(SystemError) -> Bool {
         var status = stat()
         let fileExists = unsafe stat(path.systemString, &status) == 0
         guard !fileExists || status.st_mode & S_IFMT == S_IFREG,
             let target = try symlinkTarget(of: path)
-        else { return try openForWriting(path, O_APPEND).write(all: bytes, to: path) }
+        else {
+            try openForWriting(path, O_APPEND).write(all: bytes, to: path)
+            return true
+        }
         if fileExists {
             try systemCall("access", path) { unsafe access(target.systemString, W_OK) }
         }
         let temporaryPath = "\(target.directoryPrefix).raft-\(UInt32.random(in: 0 ... .max)).new"
         let file = try openForWriting(
             temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : newPermissions)
-        if fileExists {
-            // After a failure, the file stays private. Some file systems have no permissions, and a
-            // user cannot give a file to a group without being a member of it.
-            _ = unsafe csystem_copy_access(target.systemString, file.rawValue)
-        }
+        let keepsAccess =
+            unsafe !fileExists || csystem_copy_access(target.systemString, file.rawValue) == 0
         try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
+        return keepsAccess
     }
 
     /// Returns whether `replace` would discard any contents at this path.
