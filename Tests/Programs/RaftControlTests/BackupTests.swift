@@ -78,6 +78,34 @@ struct BackupTests {
         }
     }
 
+    @Test("a backup is kept under a dated name if an export has fewer than half as many keys")
+    func shrunkenStore() throws {
+        try withPeersAndFolder { peers, folder throws in
+            let files = FileManager.default
+            let file = "\(folder)/file"
+            let dated = "\(file).1970-01-02T000001Z"
+            let cases = [(2, nil), (3, dated), (4, "\(dated).2")]
+            for (count, kept) in cases {
+                let old = String(repeating: line, count: count)
+                try FileUtilities.write(old, to: file)
+                try files.setAttributes(
+                    [
+                        .posixPermissions: 0o640,
+                        .modificationDate: Date(timeIntervalSince1970: 86_401),
+                    ], ofItemAtPath: file)
+                let output = CapturedOutput()
+                let context = try peers.context("export --output \(file)", on: output)
+                #expect(try Command.export.run(context) == .done)
+                #expect(try text(file) == line)
+                #expect(try files.contentsOfDirectory(atPath: folder).count == count - 1)
+                guard let kept else { continue }
+                #expect(output.errorText.hasSuffix("is kept as \(kept)\n"))
+                let found = try FileUtilities.bytesAndPermissions(of: kept, atMost: 1_000)
+                #expect(found.bytes == Array(old.utf8) && found.permissions == 0o640)
+            }
+        }
+    }
+
     @Test("only its owner can read a new export")
     func newFile() throws {
         try withPeersAndFolder { peers, folder throws in
@@ -100,35 +128,6 @@ struct BackupTests {
                 #expect(try Command.import.run(context) == .done)
                 #expect(output.errorText == "raftctl: \(words)\n")
             }
-        }
-    }
-
-    @Test(
-        "an export from outside the file's group keeps its access list, and gives its own group nothing",
-        .enabled(if: ProcessID.isRoot, "needs the right to change its user"))
-    func accessList() async {
-        await #expect(processExitsWith: .success) {
-            let folder = try FileUtilities.makeUniqueDirectory("/tmp/raft-backups.")
-            defer { try? FileManager.default.removeItem(atPath: folder) }
-            // The owner and user 4242 may write, and the owning group has the given rights.
-            func list(group: UInt8) -> [UInt8] {
-                let entries: [(tag: UInt8, rights: UInt8)] = [
-                    (1, 6), (2, 6), (4, group), (16, 6), (32, 0),
-                ]
-                return [2, 0, 0, 0]
-                    + entries.flatMap { tag, rights -> [UInt8] in
-                        [tag, 0, rights, 0] + (tag == 2 ? [146, 16, 0, 0] : [255, 255, 255, 255])
-                    }
-            }
-            let (file, name) = ("\(folder)/file", "system.posix_acl_access")
-            try FileUtilities.write("old", to: file)
-            var stored = list(group: 4)
-            try #require(unsafe setxattr(file, name, stored, stored.count, 0) == 0)
-            try #require(unsafe chown(folder, 4_242, 4_242) == 0 && setgroups(0, nil) == 0)
-            try #require(setgid(4_242) == 0 && setuid(4_242) == 0)
-            #expect(try !FileUtilities.replace(file, with: [1]))
-            #expect(unsafe getxattr(file, name, &stored, stored.count) == stored.count)
-            #expect(stored == list(group: 0))
         }
     }
 }

@@ -22,8 +22,9 @@ extension Command {
                 --output, each line also records the total number of keys in exportedKeys, so that
                 raftctl import can refuse a truncated file.
 
-                An empty store never replaces a file that has content. Only its owner can read a new
-                file, and a replaced file keeps its owner and its permissions.
+                An empty store never replaces a file that has content. If the store has fewer than
+                half as many keys as the old file, that file is kept under a dated name. Only its
+                owner can read a new file, and a replaced file keeps its owner and its permissions.
                 """,
             flags: [.output],
             examples: ["raftctl export --output store.jsonl", "raftctl export | grep jobs/"])
@@ -34,7 +35,7 @@ extension Command {
         let text = elements.map {
             $0.key.jsonLine(value: $0.value ?? [], $0.revision, exportedKeyCount: count)
         }
-        try context.writeExport(Array(text.joined().utf8), to: path ?? "-")
+        try context.writeExport(text, to: path ?? "-")
         if count == 0 { context.console.printNotice("exported 0 keys: the store is empty") }
         return .done
     }
@@ -43,7 +44,8 @@ extension Command {
 extension CommandContext {
     /// Replaces the file at `path` atomically, or writes to standard output if the path is a
     /// hyphen.
-    fileprivate func writeExport(_ bytes: [UInt8], to path: String) throws {
+    fileprivate func writeExport(_ lines: [String], to path: String) throws {
+        let bytes = Array(lines.joined().utf8)
         if ["-", "/dev/stdout"].contains(path) { console.restrictOutputFile(.owner) }
         guard path != "-" else { return try console.write(bytes) }
         if bytes.isEmpty, FileUtilities.hasContentsToReplace(path) {
@@ -51,12 +53,19 @@ extension CommandContext {
                 "the store is empty, so \(path.printable) stays as it is; if the store should be "
                     + "empty, remove that file or name another one")
         }
+        let preserved = try PreservedBackup(path, beforeExportOf: lines.count)
         let keepsAccess: Bool
         do throws(SystemError) {
             keepsAccess = try FileUtilities.replace(path, with: bytes, newPermissions: 0o600)
         } catch {
+            if let preserved { try? FileUtilities.remove(preserved.path) }
             throw CommandError(
                 "cannot write \(path.printable): \(error.number)", status: .systemCallFailed)
+        }
+        if let preserved {
+            console.printNotice(
+                "the backup has shrunk from \(preserved.keyCount) keys to \(lines.count), so the "
+                    + "old one is kept as \(preserved.path.printable)")
         }
         guard !keepsAccess else { return }
         console.printNotice(

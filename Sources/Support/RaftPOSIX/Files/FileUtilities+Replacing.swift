@@ -41,6 +41,18 @@ extension FileUtilities {
         return keepsAccess
     }
 
+    /// Gives a file a second name, so that its contents and rights outlast a `replace`.
+    ///
+    /// - Throws: ``SystemError``, also if that name exists.
+    package static func preserve(_ path: String, as name: String) throws(SystemError) {
+        if unsafe link(path.systemString, name.systemString) == 0 { return }
+        // Some file systems have no hard links.
+        let bytes = try read(path, atMost: .max)
+        let file = try openForWriting(name, O_CREAT | O_EXCL, mode: 0o600)
+        _ = unsafe csystem_copy_access(path.systemString, file.rawValue)
+        try writeAndRename(file, name, with: bytes, to: name, reportedAs: name)
+    }
+
     /// Returns whether `replace` would discard any contents at this path.
     package static func hasContentsToReplace(_ path: String) -> Bool {
         var status = stat()
