@@ -190,6 +190,7 @@ extension DaemonOptions {
         if guardOptions.units.count == 1 { command.unit = guardOptions.units[0].name.stem }
         command.mayEscape = !guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         command.addresses = addresses
+        command.ipv6AddressCount = guardOptions.addresses.count { $0.address.family == .ipv6 }
         command.checkScope = checkScope
         return command
     }

@@ -84,6 +84,15 @@ struct SetupPlanTests {
         plan.steps.filter(steps.contains) == steps
     }
 
+    @Test("init accepts 256 IPv6 addresses beside IPv4 addresses, and refuses one more")
+    func addressLimit() throws {
+        func options(ipv6 count: Int) -> String {
+            (1...count).map { "--floating-ip fd00::\($0) " }.joined() + "--floating-ip 10.0.1.99"
+        }
+        #expect(try Self.makeInitRequest(options(ipv6: 256)).service.options.addresses.count == 257)
+        #expect(throws: CommandError.self) { try Self.makeInitRequest(options(ipv6: 257)) }
+    }
+
     @Test(
         "raftctl init saves its undo commands first, and makes the unit require the lease before it starts raftd"
     )

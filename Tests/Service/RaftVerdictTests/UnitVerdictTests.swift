@@ -154,6 +154,7 @@ struct UnitVerdictTests {
             (.leavesContainer, { $0.unitWarnings = [.leavesContainer, .unstoppableWork] }),
             (.gateExposesRoot, { $0.pathThatExposesRoot = "/home/app/.env" }),
             (.checkFindsPeer, { $0.checkFindsPeer = true }),
+            (.tooManyAddresses, { $0.hasTooManyAddresses = true }),
         ]
         for (code, damage) in cases {
             let view = try servingView { reports in

@@ -181,7 +181,7 @@ private let pinnedStrings: [Strings] = [
             "storeStalled", "storeFull", "narrowPath", "slowRoundTrip", "noLease", "commandMissing",
             "addressesDiffer", "cleanupFailed", "noSuccessor", "standbysFail", "standbysWarming",
             "replyShortened", "ungatedUnit", "stateMachineBlocked", "snapshotFails", "unproven",
-            "leavesContainer", "gateExposesRoot", "checkFindsPeer",
+            "leavesContainer", "gateExposesRoot", "checkFindsPeer", "tooManyAddresses",
             "paused",
             "stateMachineWarming", "gateOutdated", "unstoppableWork", "tooFar",
             "pathCut",

@@ -200,6 +200,15 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the health check searches for processes, and so could pass by finding the peer's own.
     package var checkFindsPeer = false
 
+    /// The most floating IPv6 addresses that a busy machine is sure to renew in time.
+    ///
+    /// Linux needs longer to renew an IPv6 address the more it has. With 15 % of a core, 1,024 of
+    /// them kept expiring, whereas 256 held with 5 %.
+    package static let maximumIPv6Addresses = 256
+
+    /// Whether the service has more than ``maximumIPv6Addresses``.
+    package var hasTooManyAddresses = false
+
     /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.
     ///
     /// It is `nil` if there are none.
@@ -317,6 +326,7 @@ extension CommandReport: WireObject {
         ungatedUnit = try fields.textIfPresent("ungated")
         pathThatExposesRoot = try fields.textIfPresent("rootGate")
         checkFindsPeer = try fields.flagIfPresent("checkFindsPeer")
+        hasTooManyAddresses = try fields.flagIfPresent("tooManyIPs")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
@@ -366,6 +376,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(hasStrayAddress, "strayIP")
+        fields.writeIfSet(hasTooManyAddresses, "tooManyIPs")
         fields.writeIfSet(isUnfit, "unfit")
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")

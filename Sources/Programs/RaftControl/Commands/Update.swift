@@ -183,6 +183,7 @@ extension CommandContext {
             arguments, installedState.record,
             members: installedState.voters + (view.newestMembershipReport?.members ?? []))
         let files = try filesWithOptionsApplied(to: old, moves, installedState)
+        if arguments.has(.floatingAddress) { try files.service.rejectTooManyAddresses() }
 
         // Check that this machine and the cluster can use the new files.
         let (addressUpdate, checkableFiles) = try installation.checkAddressChange(

@@ -125,6 +125,8 @@ extension Raftctl {
               check passes.
             strayFloatingIP
               In command: true if another program has given this machine a floating address.
+            tooManyFloatingIPs
+              In command: true if the service has more than 256 floating IPv6 addresses.
             mayEscape
               In command: true if raftd has CAP_SETUID without CAP_KILL, so that the service could
               start processes that raftd cannot kill.

@@ -35,6 +35,7 @@ struct InitRequest {
         try arguments.rejectSecondCheck()
         let further = addresses.flatMap { [Flag.floatingAddress.name, $0.description] }
         service = try ServiceDefinition([]).applying(arguments, and: further)
+        try service.rejectTooManyAddresses()
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """

@@ -149,6 +149,7 @@ extension CommandReport {
         }
         if let waitingStandby { json.write(waitingStandby.rawValue, "standby") }
         if let cleanupFailure { json.write(cleanupFailure, "cleanup") }
+        if hasTooManyAddresses { json.write(true, "tooManyFloatingIPs") }
         if mayEscape { json.write(true, "mayEscape") }
         if isSystemdSilent { json.write(true, "systemdSilent") }
         if mayBeDown { json.write(true, "mayBeDown") }

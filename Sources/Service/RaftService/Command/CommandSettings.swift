@@ -34,6 +34,9 @@ package struct CommandSettings: Hashable, Sendable {
     /// The floating IP addresses, without their prefix lengths and interface names.
     package var addresses: [String] = []
 
+    /// How many of `addresses` are IPv6 addresses.
+    package var ipv6AddressCount = 0
+
     package init(
         name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan(), isStandby: Bool = false
     ) {

@@ -53,6 +53,7 @@ extension LeaderCommand {
     func addFloatingAddressStatus(to report: inout CommandReport, at now: Instant) {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
+        report.hasTooManyAddresses = settings.ipv6AddressCount > CommandReport.maximumIPv6Addresses
         let presentSince = addressPresentSince ?? now
         report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayAddressDelay
         report.holdsAddresses = holdsAddress || report.hasStrayAddress

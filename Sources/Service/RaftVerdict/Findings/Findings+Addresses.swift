@@ -4,6 +4,16 @@ internal import RaftWire
 
 // The findings about the service's floating IP addresses.
 extension Finding.Code {
+    /// The service has more floating IPv6 addresses than a busy machine can renew in time.
+    package static let tooManyAddresses = Finding.Code(
+        "tooManyAddresses", .fault, holdsRollout: false,
+        detection: .peers { $0.command?.hasTooManyAddresses == true }
+    ) {
+        Sentence(
+            "\($0.names) \($0.have) more than \(CommandReport.maximumIPv6Addresses) floating IPv6 addresses, which expire when the machine is busy",
+            remedy: "use fewer, or route a prefix to one floating address")
+    }
+
     /// Another program has assigned one of the service's floating IP addresses to a machine.
     package static let strayAddress = Finding.Code(
         "strayAddress", .outage

@@ -96,3 +96,17 @@ extension PeerAddress {
         isName && host.lowercased().split(separator: ".").dropFirst().last == "local"
     }
 }
+
+extension ServiceDefinition {
+    /// Throws if the service has more IPv6 addresses than a busy machine can renew in time.
+    ///
+    /// `join` does not ask, because a cluster that has more must still be able to replace a machine.
+    func rejectTooManyAddresses() throws {
+        let count = options.addresses.count { $0.address.family == .ipv6 }
+        let limit = CommandReport.maximumIPv6Addresses
+        guard count > limit else { return }
+        throw CommandError(
+            "\(count) floating IPv6 addresses would expire when the machine is busy; use at most "
+                + "\(limit), or route a prefix to one floating address")
+    }
+}
