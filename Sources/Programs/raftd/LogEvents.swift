@@ -103,6 +103,17 @@ let logEvents: [ProgramSyntax.HelpSection] = [
           The peer exits because of an error.
         filesRewritten (error)
           Data files were removed or replaced. The peer has restored them. Fields: files.
+        floatingIPAdded (info)
+          The machine has taken the floating addresses. Fields: addresses.
+        floatingIPExpired (warning)
+          A floating address had expired or was removed, and has been added again. The line comes at
+          most every 10 s, and names the first such address. Fields: address.
+        floatingIPRemoved (info)
+          The machine has given up the floating addresses. Fields: addresses.
+        floatingIPUnusable (warning)
+          The peer does not lead, because a floating address lacks its network. Fields: detail.
+        floatingIPUsable (info)
+          That network is back.
         following (info)
           The peer follows a leader. Fields: term, leader, reason.
         foundingHeld (warning)

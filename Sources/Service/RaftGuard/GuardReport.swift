@@ -40,6 +40,9 @@ package enum GuardReport: Hashable, Sendable {
     /// The guard sends this report after every renewal.
     case address(isHeld: Bool)
 
+    /// Floating addresses had expired or were removed by another program, and have been added again.
+    case addressesExpired(count: UInt32, first: String)
+
     /// The service is running, because its command could be executed or all of its units are
     /// active.
     ///
@@ -109,6 +112,8 @@ extension GuardReport: GuardMessage {
         case .systemd(let isSilent): isSilent ? "systemd-silent" : "systemd-answers"
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
+        case .addressesExpired(let count, let first):
+            "addresses-expired \(count) \(encodedWord(first))"
         case .started(let term, let process): "started \(term) \(process)"
         case .cannotStart(let term, let number, let detail):
             "cannot-start \(term) \(number) \(encodedWord(detail))"
@@ -150,6 +155,9 @@ extension GuardReport: GuardMessage {
         case "activating": return words.readUInt64().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)
+        case "addresses-expired":
+            guard let count = words.readUInt32(), let first = words.readText() else { return nil }
+            return .addressesExpired(count: count, first: first)
         case "check-failed": return words.readInstant().map { .checkFailed(startedAt: $0) }
         case "check-passed": return words.readInstant().map { .checkPassed(startedAt: $0) }
         case "passing": return .checked(.passing)

@@ -44,6 +44,7 @@ struct LineTests {
                         name: "a.service", event: "has stopped", isPlainExit: false, isClean: true))
             ),
             .checkPassed(startedAt: instant(100)), .checked(.passing),
+            .addressesExpired(count: 2, first: "fd00::1"),
             .checkIgnored(.tookTooLong, graceEnd: instant(100), output: "no route"),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
             .checked(.failing(inARow: 1, .tookTooLong)),

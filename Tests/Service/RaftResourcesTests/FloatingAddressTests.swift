@@ -104,6 +104,7 @@ struct FloatingAddressTests {
         let addresses = try ["10.0.1.99/24%eth0", "10.9.0.9/24%eth0"].map(floating)
         let driver = try FloatingAddressDriver(addresses, announces: true)
         #expect(driver.addOrRenew() == .addressHeld(isNew: true) && driver.descriptor != nil)
+        #expect(driver.takeExpiryReport() == nil)
         let cases: [(changes: [String], isNew: Bool)] = [
             (["address add 10.7.0.1/24 dev eth1"], false),
             (["address delete 10.0.1.99/32 dev eth0"], true),
@@ -115,6 +116,8 @@ struct FloatingAddressTests {
             let outcome = driver.addOrRenew(pausingAfter: .seconds(60))
             #expect(outcome == .addressHeld(isNew: isNew), "\(changes)")
         }
+        #expect(driver.takeExpiryReport() == .addressesExpired(count: 2, first: "10.0.1.99"))
+        #expect(driver.takeExpiryReport() == nil)
         // The first address keeps its prefix although its network is gone, and gets a route.
         #expect(try assigned() == ["10.0.1.99/32%eth0", "10.9.0.9/24%eth0", "10.7.0.1/24%eth1"])
         try machine.ip(["route delete 10.0.1.0/24"])

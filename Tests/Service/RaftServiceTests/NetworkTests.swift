@@ -22,6 +22,14 @@ struct NetworkTests {
         rig.orders.contains { if case .stop = $0 { true } else { false } }
     }
 
+    @Test("an expired address is logged, and does not stop the service")
+    mutating func expiredAddress() {
+        rig.take(.guardReport(.addressesExpired(count: 3, first: "fd00::1")))
+        let messages = rig.messages(of: "floatingIPExpired")
+        #expect(messages.map { $0.hasPrefix("added fd00::1 and 2 more again") } == [true])
+        #expect(!isStopping)
+    }
+
     @Test("repeated short losses of the network link do not stop the service")
     mutating func blink() {
         for _ in 1...3 {

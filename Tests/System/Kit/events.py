@@ -56,7 +56,7 @@ NAME = re.compile(r'((?:\.(?:error|warning|info|debug)\b[^"]*?)+),\s+(?:"|\.)([A
 def events():
     found = {}
     for text in sources("Peer/RaftServer/**/LogLine*.swift", "Service/RaftService/**/LogLine*.swift",
-                        "Raft/**/Observation.swift"):
+                        "Service/RaftService/**/LeaderCommand+Address.swift", "Raft/**/Observation.swift"):
         for chunk in chunks(text):
             chunk = re.sub(r'"\s*\+\s*"', "", re.sub(r"\s+", " ", chunk))
             if name := NAME.search(chunk):

@@ -177,6 +177,7 @@ package final class GuardProcess {
         if tasks.isStopSignalPending, handleInput(.clockAdvanced) { return true }
         if try handleExitedChildren() || handleInput(.clockAdvanced) { return true }
         if let input = attendToAddresses(), handleInput(input) { return true }
+        if let report = resources.addresses?.takeExpiryReport() { sendReport(report) }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
         return needsReapAfterKill ? try handleExitedChildren() : false
     }

@@ -255,7 +255,8 @@ extension GuardTasks {
             return .checkIgnored(failure, graceEnd: graceEnd, output: checkOutput?.text ?? "")
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
             .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed,
-            .workMayRemain, .systemd, .mainProcessEnded, .checkFailed, .checkPassed:
+            .workMayRemain, .systemd, .mainProcessEnded, .checkFailed, .checkPassed,
+            .addressesExpired:
             return report
         }
     }

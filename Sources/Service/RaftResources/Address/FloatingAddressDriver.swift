@@ -23,6 +23,13 @@ package final class FloatingAddressDriver {
 
     private var pausedPass: Pass?
 
+    /// The indices of the addresses that were found expired since the last report about that.
+    private var expired: Set<Int> = []
+    private var nextExpiryReport = Instant.zero
+
+    /// The shortest time between two such reports, which keeps the log readable.
+    private static let expiryReportInterval = Duration.seconds(10)
+
     /// The progress of adding or renewing all addresses once.
     private struct Pass {
         let network: LocalNetwork
@@ -31,7 +38,7 @@ package final class FloatingAddressDriver {
     }
 
     private typealias AddedAddress = (
-        address: InterfaceAddress, placement: FloatingAddress.InterfaceAndPrefix
+        address: InterfaceAddress, placement: FloatingAddress.InterfaceAndPrefix, expiry: Instant
     )
 
     /// Opens the sockets that are needed to manage the given addresses.
@@ -121,7 +128,9 @@ package final class FloatingAddressDriver {
                 from: address, prefix: min(placement.prefix, prefix),
                 forSeconds: GuardPlan.addressLifetime)
         }
-        pass.added.append((address, placement))
+        // During a slow pass, an address can expire after the network was read.
+        if let last, known == nil || Instant.now > last.expiry { expired.insert(pass.added.count) }
+        pass.added.append((address, placement, .now + .seconds(GuardPlan.addressLifetime)))
         // If the interface has changed, for example by regaining its carrier, the neighbours may
         // have missed the announcements.
         if known == nil || last?.placement.interface != placement.interface { pass.isNew = true }
@@ -149,6 +158,16 @@ package final class FloatingAddressDriver {
         }
     }
 
+    /// Returns a report about the addresses that had to be added again, if one is due.
+    package func takeExpiryReport() -> GuardReport? {
+        guard !isRenewing, let first = expired.min(), Instant.now >= nextExpiryReport else {
+            return nil
+        }
+        defer { expired = [] }
+        nextExpiryReport = .now + Self.expiryReportInterval
+        return .addressesExpired(count: UInt32(expired.count), first: addresses[first].host)
+    }
+
     /// Announces the floating addresses to the local network.
     ///
     /// A failure to send is ignored, like a lost frame. The order is random, because a router that
@@ -158,7 +177,7 @@ package final class FloatingAddressDriver {
         let ipv6Interfaces = held.filter { $0.address.address.family == .ipv6 }
             .map(\.placement.interface)
         let routers = Set(ipv6Interfaces).filter(\.forwardsIPv6)
-        for (held, placement) in held.shuffled(using: &generator) {
+        for (held, placement, _) in held.shuffled(using: &generator) {
             let interface = placement.interface
             guard let hardwareAddress = interface.hardwareAddress else { continue }
             let frame = AddressResolutionFrames(about: held.address, from: hardwareAddress)

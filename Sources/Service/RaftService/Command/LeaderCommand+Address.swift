@@ -85,6 +85,14 @@ extension LogLine {
             "removed \(addresses) from this machine")
     }
 
+    static func addressesExpired(count: UInt32, first: String) -> LogLine {
+        let others = count > 1 ? " and \(count - 1) more" : ""
+        return LogLine(
+            .warning, "floatingIPExpired", [.text("address", first)],
+            "added \(first)\(others) again, which had expired because this machine was too busy, "
+                + "or which another program had removed")
+    }
+
     static func addressUnusable(_ problem: String) -> LogLine {
         LogLine(
             .warning, "floatingIPUnusable", [.detail(problem)],

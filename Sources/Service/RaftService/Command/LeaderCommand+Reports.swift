@@ -27,6 +27,8 @@ extension LeaderCommand {
         case .crashed(run?.term, let end):
             handleUnitCrash(end, &step)
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &step)
+        case .addressesExpired(let count, let first):
+            step.log(.addressesExpired(count: count, first: first))
         case .started(run?.term, let process): handleServiceStarted(process, &step)
         case .cannotStart(run?.term, let number, let reason):
             reportEnd(as: .failedStart, to: &peer, at: step.now)
