@@ -52,14 +52,8 @@ spec:
       containers:
         - name: raftd
           image: registry.example.com/scheduler-with-raftd
+          # Add no liveness probe. It would read a ConfigMap that raftd has refused, and kill all pods for a typo.
           command: ["raftd", "--watch-config", "--data-dir", "/var/lib/raft", "--", "scheduler"]
-          # Asks only this pod's peer. With /leader or /health, Kubernetes would kill followers, or all peers of a
-          # cluster without a leader.
-          livenessProbe:
-            exec: { command: ["raftctl", "metrics", "--here", "--timeout", "1s"] }
-            timeoutSeconds: 2
-            initialDelaySeconds: 5
-            failureThreshold: 10
           volumeMounts:
             - { name: data, mountPath: /var/lib/raft }
             - { name: configuration, mountPath: /etc/raft }
