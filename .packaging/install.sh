@@ -140,8 +140,10 @@ installed() {
     printf 'share/raft/%s\n' "${examples[@]}"
 }
 
-# Writes what comes in to a file of the installation.
-put() { install -D -m 644 /dev/stdin "$1" || refuse_place "${1%/*}"; }
+# Writes what comes in to a file of the installation. The install of Ubuntu 26.04 cannot replace a file from a pipe.
+put() {
+    { install -D -m 644 /dev/null "$1" && cat >"$1"; } || refuse_place "${1%/*}"
+}
 
 refuse_place() {
     refuse 73 "$1 cannot be written to; choose another --prefix, or run:" \
