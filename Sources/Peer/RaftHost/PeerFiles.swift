@@ -72,6 +72,7 @@ package struct PeerFiles: ~Copyable {
         settings.addressBook = savedAddressBook
         settings.floatingHosts = floatingHosts
         settings.isPaused = storage.isPaused
+        settings.isStoppedByOperator = storage.isStoppedByOperator
         settings.promiseDuration = storage.promiseDuration
         settings.logDamage = storage.logDamage?.problem
         return settings

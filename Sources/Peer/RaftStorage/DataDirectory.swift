@@ -61,6 +61,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     package var isDrained: Bool { stateFile.newest.isDrained }
     package var isPaused: Bool { stateFile.newest.isPaused }
+    package var isStoppedByOperator: Bool { stateFile.newest.isStoppedByOperator }
 
     /// How long the peer refuses to help elect another leader after it acknowledges the current
     /// one.
@@ -247,11 +248,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let isRepair = logDamage != nil && durableChange.log != nil
         let changesStateFile =
             state != self.state || isDrained != self.isDrained || promiseDuration != nil
-            || isPaused != nil
+            || isPaused != nil || durableChange.isStoppedByOperator != nil
         if changesStateFile || isRepair {
             try stateFile.writeRevision(
                 state, isDrained: isDrained, promiseDuration: promiseDuration, isPaused: isPaused,
-                log: logExtent)
+                isStoppedByOperator: durableChange.isStoppedByOperator, log: logExtent)
         }
         if isRepair { try setDamagedLogAside() }
         let spaceError = try writeLog(durableChange)

@@ -17,15 +17,17 @@ struct StateFile<Handle: File> {
     /// Writes a new revision over the older of the two revisions in the file, and waits until it is
     /// on the disk.
     ///
-    /// If `promiseDuration` or `isPaused` is `nil`, the previous value is kept. `newDisk` becomes
-    /// the disk id only if the file does not have an id yet.
+    /// An argument that is `nil` keeps its previous value. `newDisk` becomes the disk id only if
+    /// the file does not have an id yet.
     mutating func writeRevision(
         _ state: DurableState, isDrained: Bool, promiseDuration: Duration? = nil,
-        isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogByteLengths
+        isPaused: Bool? = nil, isStoppedByOperator: Bool? = nil, newDisk: UInt64? = nil,
+        log: LogByteLengths
     ) throws(SystemError) {
         let next = StateRevision(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained,
             isPaused: isPaused ?? newest.isPaused,
+            isStoppedByOperator: isStoppedByOperator ?? newest.isStoppedByOperator,
             promiseDuration: promiseDuration ?? newest.promiseDuration,
             logEnd: log.end, logSize: log.size, diskID: newest.diskID ?? newDisk)
         let slot = format.encodeSlot(with: next)
@@ -63,6 +65,7 @@ struct StateRevision: Hashable {
     let state: DurableState
     var isDrained = false
     var isPaused = false
+    var isStoppedByOperator = false
 
     /// How long the peer refuses to help elect another leader after it acknowledges the current
     /// one.
@@ -102,6 +105,7 @@ struct StateRevision: Hashable {
         if state.votingRights != nil { flags |= 2 }
         if isDrained { flags |= 4 }
         if isPaused { flags |= 8 }
+        if isStoppedByOperator { flags |= 16 }
         bytes.append(number: flags)
         bytes.append(number: UInt16(clamping: promiseDuration?.milliseconds ?? 0))
         bytes.appendChecksum()
@@ -143,6 +147,7 @@ extension StateRevision {
                 ? nil : VotingRights(floor: Term(copy.number(at: 120)), log: position))
         isDrained = flags & 4 != 0
         isPaused = flags & 8 != 0
+        isStoppedByOperator = flags & 16 != 0
         let promiseMilliseconds: UInt16 = copy.number(at: 154)
         promiseDuration = promiseMilliseconds == 0 ? nil : .milliseconds(promiseMilliseconds)
         logEnd = Int(clamping: copy.number(at: 144) as UInt64)

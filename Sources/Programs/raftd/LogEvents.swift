@@ -201,7 +201,8 @@ let logEvents: [ProgramSyntax.HelpSection] = [
         outOfDescriptors (error)
           No file descriptor is free. The peer votes, but saves no changes. Fields: detail.
         paused (info)
-          The peer leaves its service to the operator until raftctl resume.
+          The peer leaves its service to the operator until raftctl resume. A new leader begins
+          paused if the operator has stopped the unit on an earlier, paused leader.
         peerBack (info)
           A silent peer answers again. Fields: other, answering, peers.
         peerKeyUnknown (warning)

@@ -23,6 +23,9 @@ public struct DurableChange: Hashable, Sendable {
     /// It is `nil` if the setting did not change.
     package private(set) var isPaused: Bool?
 
+    /// Whether the operator has stopped the service during a pause, or `nil` if that did not change.
+    package private(set) var isStoppedByOperator: Bool?
+
     /// The new maximum time for which this peer's acknowledgement of a heartbeat supports the
     /// leader's lease.
     ///
@@ -56,8 +59,13 @@ public struct DurableChange: Hashable, Sendable {
 
     package init(isPaused: Bool) { self.isPaused = isPaused }
 
+    package init(isStoppedByOperator: Bool) { self.isStoppedByOperator = isStoppedByOperator }
+
     /// Whether this change affects the file `state`, which holds everything that a change can save
     /// except the snapshot and the log.
+    ///
+    /// `isStoppedByOperator` does not count, because no reply has to wait for it. A follower whose
+    /// disk hangs would otherwise stop renewing the leader's lease.
     package var changesStateFile: Bool {
         state != nil || isDrained != nil || promiseDuration != nil || isPaused != nil
     }
@@ -67,6 +75,7 @@ public struct DurableChange: Hashable, Sendable {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log
             && one.isDrained == other.isDrained && one.promiseDuration == other.promiseDuration
             && one.isPaused == other.isPaused
+            && one.isStoppedByOperator == other.isStoppedByOperator
     }
 
     /// Hashes the contents of the change, ignoring its serial number.
@@ -180,6 +189,7 @@ extension DurableChange {
         number = next.number ?? number
         promiseDuration = next.promiseDuration ?? promiseDuration
         isPaused = next.isPaused ?? isPaused
+        isStoppedByOperator = next.isStoppedByOperator ?? isStoppedByOperator
         return self
     }
 

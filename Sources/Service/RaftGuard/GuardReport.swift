@@ -19,6 +19,9 @@ package enum GuardReport: Hashable, Sendable {
     /// ended or a floating address was lost.
     case deactivating
 
+    /// During a pause, the operator has stopped a unit, or all units are active.
+    case operatorStop(isStopped: Bool)
+
     /// The units were killed, and their work outside the control groups is not known to have ended.
     ///
     /// This report precedes `ended`.
@@ -107,6 +110,7 @@ extension GuardReport: GuardMessage {
         switch self {
         case .ready: "ready"
         case .deactivating: "deactivating"
+        case .operatorStop(let isStopped): isStopped ? "left-stopped" : "left-running"
         case .workMayRemain: "work-may-remain"
         case .mainProcessEnded: "main-process-ended"
         case .systemd(let isSilent): isSilent ? "systemd-silent" : "systemd-answers"
@@ -148,6 +152,8 @@ extension GuardReport: GuardMessage {
         switch words.next() {
         case "ready": return .ready
         case "deactivating": return .deactivating
+        case "left-stopped": return .operatorStop(isStopped: true)
+        case "left-running": return .operatorStop(isStopped: false)
         case "work-may-remain": return .workMayRemain
         case "main-process-ended": return .mainProcessEnded
         case "systemd-silent": return .systemd(isSilent: true)

@@ -218,7 +218,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .systemd(let isSilent): hasGuardReportedSilence = isSilent
         case .started, .cleaning, .cannotEnd, .lingers, .suspended, .checked, .cleanupFailed,
             .cleanupRetryEnded, .activating, .deactivating, .address, .crashed, .workMayRemain,
-            .mainProcessEnded, .checkFailed, .checkIgnored, .checkPassed, .addressesExpired:
+            .mainProcessEnded, .checkFailed, .checkIgnored, .checkPassed, .addressesExpired,
+            .operatorStop:
             break
         }
     }

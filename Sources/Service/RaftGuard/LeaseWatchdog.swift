@@ -146,7 +146,7 @@ struct LeaseWatchdog: Hashable, Sendable {
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.suspended, _),
             (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _),
             (.workMayRemain, _), (.systemd, _), (.mainProcessEnded, _), (.checkFailed, _),
-            (.checkIgnored, _), (.checkPassed, _), (.addressesExpired, _):
+            (.checkIgnored, _), (.checkPassed, _), (.addressesExpired, _), (.operatorStop, _):
             break
         }
     }

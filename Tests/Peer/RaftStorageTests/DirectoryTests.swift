@@ -59,6 +59,19 @@ struct DirectoryTests {
         #expect(found == [false, true, true, false])
     }
 
+    @Test("a stop by the operator survives votes and restarts until it is cleared")
+    func stoppedByOperator() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk())
+        var found: [Bool] = []
+        for isStopped in [true, nil, false, nil] {
+            var storage = try DataDirectory.open(path, of: owner, in: files)
+            found.append(storage.isStoppedByOperator)
+            if let isStopped { try storage.save(DurableChange(isStoppedByOperator: isStopped)) }
+            try storage.save(RaftStorageTests.save(.unlimited, term: UInt64(found.count), vote: 2))
+        }
+        #expect(found == [false, true, true, false])
+    }
+
     @Test("the saved duration of a peer's promise not to vote survives other writes and restarts")
     func promiseDuration() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())

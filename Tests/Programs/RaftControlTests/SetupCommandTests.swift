@@ -284,6 +284,11 @@ struct SetupCommandTests {
             verify(
                 try machine.run("resume --cluster demo --timeout 20s"),
                 is: "exit 1: the leader is on db2, which is in charge of the service")
+            peers.change { $0.editReport = { $0.isPaused = $0.isLeader } }
+            verify(
+                try machine.run("resume --cluster demo --timeout 20s"),
+                is: "db2 is no longer paused.")
+            peers.change { $0.editReport = { _ in } }
             verify(
                 try machine.run("drain --all --timeout 20s"),
                 is: "demo: db1 is drained; db2 leads term 4")

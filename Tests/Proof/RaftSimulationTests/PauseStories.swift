@@ -69,6 +69,52 @@ struct PauseStories {
         #expect(run.cluster.violations == [])
     }
 
+    private func startUnit(seed: UInt64) throws -> (SimulatedOperator, host: Int) {
+        var settings = Settings(peers: 3, seed: seed)
+        settings.hasGuards = true
+        settings.command = CommandSettings(
+            name: "app", exitPolicy: .resign, plan: GuardPlan(service: .units))
+        var run = SimulatedOperator(settings)
+        run.startWithoutFaults()
+        return (run, try #require(run.serviceHost))
+    }
+
+    @Test(
+        "a unit that the operator has stopped starts nowhere until the pause is resumed",
+        arguments: SimulatedOperator.LeaderLoss.allCases, 1...2 as ClosedRange<UInt64>)
+    func stoppedUnitWaits(loss: SimulatedOperator.LeaderLoss, seed: UInt64) throws {
+        var (run, host) = try startUnit(seed: seed)
+        run.verifyStoppedServiceWaits(on: host, despite: loss)
+        #expect(run.cluster.violations == [])
+        #expect(run.serviceHost != nil)
+    }
+
+    @Test(
+        "a unit that runs during a forgotten pause fails over",
+        arguments: SimulatedOperator.LeaderLoss.allCases, 1...2 as ClosedRange<UInt64>)
+    func forgottenPause(loss: SimulatedOperator.LeaderLoss, seed: UInt64) throws {
+        var (run, host) = try startUnit(seed: seed)
+        run.verifyForgottenPauseFailsOver(from: host, after: loss)
+        #expect(run.cluster.violations == [])
+        #expect(run.serviceHost != nil)
+    }
+
+    @Test(
+        "a transfer or a drain starts a unit that the operator has stopped",
+        arguments: [Query.transfer(to: nil), .drain])
+    func orderAfterStop(_ query: Query) throws {
+        var (run, host) = try startUnit(seed: 1)
+        run.cluster.sendQuery(.pause(true), to: host)
+        run.cluster.run(for: .seconds(1))
+        run.setServer(on: host, isRunning: false)
+        run.cluster.run(for: .seconds(1))
+        try #require(run.peers.allSatisfy { $0.disk.isStoppedByOperator })
+        run.cluster.sendQuery(query, to: host)
+        run.cluster.run(for: .seconds(2))
+        #expect(try #require(run.serviceHost) != host)
+        #expect(run.cluster.violations == [])
+    }
+
     @Test("a leader that was drained before its pause hands over once it finds a successor")
     func earlierDrain() throws {
         var (run, host) = try start(.resign, peers: 2)

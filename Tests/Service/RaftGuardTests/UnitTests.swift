@@ -72,7 +72,8 @@ import Testing
         reportStatus(.active)
         rig.order(.pause(true))
         failChecks(until: 20_000)
-        #expect(reportStatus(.inactive) == [.report(.activating(Term(7)))])
+        let reports = [GuardReport.operatorStop(isStopped: true), .activating(Term(7))]
+        #expect(reportStatus(.inactive) == reports.map(GuardAction.report))
         #expect(rig.time(of: .spawn(.check, Term(7))) == nil)
         // The query that follows this signal is still pending when the pause ends.
         rig.handle(.unit(.changed))

@@ -47,6 +47,35 @@ import Testing
         }
     }
 
+    @Test("a follower adopts a stop from neither an overtaken request nor one without room for it")
+    func adoptedStop() {
+        var rig = peer()
+        func hear(after index: UInt64, entries: Int, isStopped: Bool, isBare: Bool = false) {
+            let previous = LogPosition(term: Term(index == 0 ? 0 : 5), index: LogIndex(index))
+            let entry = LogEntry(term: Term(5), index: previous.index.next, command: [2])
+            var request = AppendEntries(
+                term: Term(5), leader: NodeID(2), previous: previous,
+                entries: Array(repeating: entry, count: entries), commit: .zero,
+                cause: isBare ? nil : .timeout)
+            request.isStoppedByOperator = isStopped
+            let digest = rig.server.peer.digest
+            _ = rig.hear(.appendEntries(request), from: 2, configuration: digest)
+        }
+        hear(after: 0, entries: 1, isStopped: true)
+        hear(after: 0, entries: 0, isStopped: false)
+        hear(after: 1, entries: 1, isStopped: false, isBare: true)
+        #expect(rig.saved.compactMap(\.isStoppedByOperator) == [true])
+        hear(after: 2, entries: 0, isStopped: false)
+        #expect(rig.saved.compactMap(\.isStoppedByOperator) == [true, false])
+    }
+
+    @Test("a stop of the unit does not count once raftd itself is stopping")
+    func stopDuringExit() {
+        var rig = paused()
+        rig.take([.signal(.terminate), .guardReport(.operatorStop(isStopped: true))])
+        #expect(!rig.server.peer.settings.isStoppedByOperator)
+    }
+
     @Test("a paused leader sends the pause order to each new guard process before the start order")
     func newGuard() {
         var rig = peer { $0.isPaused = true }

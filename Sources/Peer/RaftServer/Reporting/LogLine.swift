@@ -241,7 +241,8 @@ extension LogLine {
             settings.isLibrary
             ? "it does not hand over to a peer with a higher priority"
             : "it leaves the service to the operator"
-        return LogLine(.info, "paused", [], "is paused: \(effect) until raftctl resume")
+        let reason = settings.isStoppedByOperator ? ", because the service was stopped by hand" : ""
+        return LogLine(.info, "paused", [], "is paused\(reason): \(effect) until raftctl resume")
     }
 
     static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }

@@ -24,12 +24,13 @@ extension RaftServer {
         guard isPaused != self.isPaused else { return nil }
         guard node.storage == .writable else { return "it cannot write its files" }
         savePauseState(isPaused: isPaused, &step)
+        if !isPaused { announceOperatorStop(false, &step) }
         return nil
     }
 
     /// Ends the effect of `raftctl pause` on this peer once another peer has become the leader.
     ///
-    /// The pause has to end because the new leader has started the service.
+    /// The pause has to end because the new leader has started the service, or is paused itself.
     ///
     /// The exception is a new leader with priority 0 (a witness). It leads only to pass on its
     /// entries, so the pause continues.
@@ -40,7 +41,7 @@ extension RaftServer {
         savePauseState(isPaused: false, &step)
     }
 
-    private mutating func savePauseState(isPaused: Bool, _ step: inout ServerStep) {
+    mutating func savePauseState(isPaused: Bool, _ step: inout ServerStep) {
         settings.isPaused = isPaused
         step.save(DurableChange(isPaused: isPaused))
         step.log(isPaused ? .paused(settings) : .resumed)

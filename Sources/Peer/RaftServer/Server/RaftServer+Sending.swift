@@ -88,8 +88,9 @@ extension RaftServer {
                 reply.recentRuns = node.host.recentRuns
             }
             return .probeReply(reply)
-        case .appendEntries(var request) where request.isEmpty:
-            request.recentRuns = recentRunsToSend
+        case .appendEntries(var request):
+            if request.isEmpty { request.recentRuns = recentRunsToSend }
+            request.isStoppedByOperator = settings.isStoppedByOperator
             return .appendEntries(request)
         case .timeoutNow(var request) where !request.isLeaderDead:
             request.recentRuns = recentRunsToSend

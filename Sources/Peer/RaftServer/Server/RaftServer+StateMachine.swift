@@ -88,12 +88,15 @@ extension RaftServer {
     ///
     /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
     mutating func serveClients(_ step: inout ServerStep) {
-        if node.lacksOwnEntry, applyState != nil, !isLogSealed {
-            stepNode(.proposed(command: [EntryKind.empty.rawValue]), &step)
-        }
+        if node.lacksOwnEntry { appendEmptyEntry(&step) }
         if isStateMachineDetached { queueCommittedEntries(&step) } else { applyBacklog(&step) }
         step.responses += pendingRequests.takeResponses(of: node, applyState, at: step.now)
         startSnapshotIfDue(&step)
+    }
+
+    mutating func appendEmptyEntry(_ step: inout ServerStep) {
+        guard applyState != nil, !isLogSealed else { return }
+        stepNode(.proposed(command: [EntryKind.empty.rawValue]), &step)
     }
 
     /// Hands a snapshot and newly committed entries from the Raft node to the state machine.

@@ -371,6 +371,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         applyCommitted(promises, &step)
         recordObservations(output.observations, after: cause, &step)
         endPauseIfAnotherPeerLeads(&step)
+        inheritPauseIfStopped(&step)
         if node.isTakingOverDespitePoorLinks {
             updatePlacement(.badLinks(in: node.durable.term), at: step.now)
         }

@@ -29,6 +29,9 @@ package struct ServerSettings: Hashable, Sendable {
     package var isDrained: Bool
     /// Whether the operator has paused the management of the service with `raftctl pause`.
     package var isPaused = false
+
+    /// Whether the operator has stopped the service during a pause, as far as this peer has heard.
+    package var isStoppedByOperator = false
     /// This peer's saved notes about the other peers, such as the latest term in which each one
     /// replied.
     package var memory = ClusterMemory()

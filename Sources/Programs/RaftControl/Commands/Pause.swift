@@ -23,10 +23,13 @@ extension Command {
                 neither to a preferred machine nor because the service cannot start. The pause
                 survives a restart of the peer, but ends if the peer sees another leader.
 
+                Once you have stopped a unit, no machine starts it until you resume, transfer or
+                drain. If this machine is lost meanwhile, the next leader is paused too.
+
                 With --check-on all, the health check goes on, and raftctl check reports its result.
                 A pause turns off any other check, and any check that runs as root.
 
-                During a pause, the service moves only in these cases:
+                During a pause, the leader changes only in these cases:
 
                   - This machine dies or shuts down, or its raftd stops.
                   - It hangs, is cut off, or loses the floating address's network.
@@ -48,9 +51,6 @@ extension Command {
         let client = try context.makeClient()
         let (name, report) = try context.setPaused(true, client)
         let command = report?.command
-        let takeover =
-            command?.isAddressOnly == true
-            ? "takes the address" : "takes over and starts the service"
         let lines = [
             "\(name) is paused until you run: \(client.configuration.raftctl("resume"))",
             command?.check?.noticeAfterPause,
@@ -59,8 +59,7 @@ extension Command {
                 ? "This machine is drained, so it still hands over as soon as another one can take "
                     + "over. To prevent that, undrain it."
                 : nil,
-            "If this machine dies, hangs or is cut off, or its raftd stops, another one \(takeover). "
-                + "To prevent that, drain the others, and undrain them afterwards.",
+            noticeAboutTakeover(of: command),
         ]
         try context.console.write(lines: lines.compactMap(\.self))
         return .done
@@ -71,12 +70,12 @@ extension Command {
         syntax: CommandSyntax(
             "resume", "end a pause, so that the cluster manages the service again",
             explanation: """
-                Ends a raftctl pause, so that the cluster manages the service again. Run it on the
-                leader's machine. The leader starts its unit if that is stopped. If only an address
+                Ends a raftctl pause, so that the cluster manages the service again. Run it on any
+                machine. The leader starts its unit if that is stopped. If only an address
                 moves, start your server yourself first; this command then waits up to 2 s for its
                 check to pass. Failed checks count again after a new start period (--check-grace).
 
-                Exits with 1 unless this machine is the leader.
+                Exits with 1 if another machine has taken over, and is not paused.
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
@@ -91,11 +90,21 @@ extension Command {
     }
 }
 
+private func noticeAboutTakeover(of command: CommandReport?) -> String {
+    let loss = "If this machine dies, hangs or is cut off, or its raftd stops, another one"
+    if let command, !command.isAddressOnly, command.commandEndInPause == nil {
+        return "\(loss) takes over. It starts the service only if you have not stopped it here."
+    }
+    let takeover =
+        command?.isAddressOnly == true ? "takes the address" : "takes over and starts the service"
+    return "\(loss) \(takeover). To prevent that, drain the others, and undrain them afterwards."
+}
+
 extension CommandContext {
     /// Tells the leader to pause or resume its supervision of the service, and returns the name of
     /// the leader's machine and its report afterwards.
     ///
-    /// It is an error if the leader is not on this machine.
+    /// It is an error if the leader is on another machine, unless that leader has a pause to end.
     fileprivate func setPaused(_ isPaused: Bool, _ client: ClusterClient) throws -> (
         name: String, StateReport?
     ) {
@@ -106,10 +115,10 @@ extension CommandContext {
             throw CommandError(try context.healthSummary(of: view, client))
         }
         let name = view.machines.namesJoinedByAnd([leader])
-        guard
-            (try? withFreshDeadline.localPeerIDs(client, named: nil, suggesting: ""))?.contains(
-                leader) == true
-        else {
+        let localIDs =
+            (try? withFreshDeadline.localPeerIDs(client, named: nil, suggesting: "")) ?? []
+        let endsPause = !isPaused && view.report(of: leader)?.isPaused == true
+        guard localIDs.contains(leader) || endsPause else {
             let host = client.presentAddress(of: leader)?.host ?? name
             throw CommandError(
                 "the leader is on \(host), "

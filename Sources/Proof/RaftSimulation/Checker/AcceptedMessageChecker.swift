@@ -43,9 +43,11 @@ struct AcceptedMessageChecker: Sendable {
             violations.append("it acts on a foreign peer's datagram")
         }
         for case .received(let message, let sender, let sequence) in events {
+            let sent = packet.envelope?.message
             let received = Envelope(
                 to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.extractingOriginalRequest(toMatch: packet.envelope?.message))
+                message: message.extractingOriginalRequest(toMatch: sent).withOperatorStop(of: sent)
+            )
             let actualSender = packet.senderID ?? NodeID(at: packet.sender)
             guard sender == actualSender, received == packet.envelope else {
                 violations.append("it accepts a message that peer \(sender) did not send to it")
@@ -109,6 +111,15 @@ struct AcceptedMessageChecker: Sendable {
 }
 
 extension Message {
+    /// Restores the flag that a server reads from each request with entries before it merges them.
+    fileprivate func withOperatorStop(of sent: Message?) -> Message {
+        guard case .appendEntries(var request) = self, case .appendEntries(let sent)? = sent,
+            !request.isEmpty
+        else { return self }
+        request.isStoppedByOperator = sent.isStoppedByOperator
+        return .appendEntries(request)
+    }
+
     /// Extracts the last original request from a merged `AppendEntries` message.
     ///
     /// A follower can merge several requests into one, so its node may see more entries than `sent`

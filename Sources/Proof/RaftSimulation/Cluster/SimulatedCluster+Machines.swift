@@ -111,6 +111,7 @@ extension SimulatedCluster {
         server.record = disk.record
         server.newClusterID = newClusterID
         server.isPaused = disk.isPaused
+        server.isStoppedByOperator = disk.isStoppedByOperator
         server.memory = disk.memory
         server.addressBook = disk.addressBook
         server.history = SavedHistory(disk.history)

@@ -54,7 +54,7 @@ extension SimulatedOperator {
         setServer(on: host, isRunning: true)
     }
 
-    private mutating func setServer(on host: Int, isRunning: Bool) {
+    mutating func setServer(on host: Int, isRunning: Bool) {
         guard cluster.guardPlan.service == .units else {
             return cluster.setDefect(isRunning ? nil : .failsCheck, at: host)
         }

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftGuard
 internal import RaftService
 internal import RaftServer
+internal import RaftWire
 
 extension SimulatedOperator {
     /// What happens to the peers outside the healed majority.
@@ -89,7 +90,16 @@ extension SimulatedOperator {
             }
             return mayVote && cluster.hasSettledMembers ? cluster.agreedLeader : nil
         }
+        resumeInheritedPause()
         awaitCleanups()
+    }
+
+    /// Ends the pause of a leader that was elected after the operator had stopped the service.
+    private mutating func resumeInheritedPause() {
+        guard hasNoViolations, let leader = cluster.leader, peers[leader].server.peer.isPaused
+        else { return }
+        cluster.sendQuery(.pause(false), to: leader)
+        cluster.run(for: .microseconds(Self.stableLeaseDuration))
     }
 
     /// Checks that every failed cleanup command eventually succeeds.

@@ -24,6 +24,7 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// Whether `raftctl pause` is in effect, which is saved together with `state`.
     var isPaused = false
+    var isStoppedByOperator = false
 
     /// How long the peer must refuse votes after it has acknowledged a leader, or `nil` if no
     /// duration has been saved.
@@ -67,6 +68,7 @@ struct SimulatedDisk: Hashable, Sendable {
         if let state = change.state { self.state = state }
         isDrained = change.isDrained ?? isDrained
         isPaused = change.isPaused ?? isPaused
+        isStoppedByOperator = change.isStoppedByOperator ?? isStoppedByOperator
         promiseDuration = change.promiseDuration ?? promiseDuration
         guard extent == .everything else { return }
         if isLogDamaged, change.log != nil {

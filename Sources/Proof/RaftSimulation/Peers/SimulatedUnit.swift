@@ -66,6 +66,7 @@ struct SimulatedUnit: Sendable {
     /// Returns what systemd reports about the unit.
     func status(_ restart: UnitRestartSettings) -> UnitStatus {
         var status = UnitStatus("unit", state, hasJob: state == .changing)
+        status.hasStopJob = state == .changing && isStopping
         status.process = hasProcesses ? process : 0
         status.restarts = restarts
         status.restartDelay = restart.delay

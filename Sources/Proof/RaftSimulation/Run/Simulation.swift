@@ -148,6 +148,7 @@ package struct Simulation: Hashable, Sendable {
         }
         run.verifyServiceDespiteSilentSystemd()
         run.verifyWorkOutsideIsAwaited()
+        run.verifyRandomLossOfPausedLeader()
         // These tests come last, because they leave the leader paused.
         run.verifyDrainYieldsToPause()
         run.verifyPauseHoldsDespiteRandomDefect()

@@ -256,7 +256,7 @@ extension GuardTasks {
         case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
             .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed,
             .workMayRemain, .systemd, .mainProcessEnded, .checkFailed, .checkPassed,
-            .addressesExpired:
+            .addressesExpired, .operatorStop:
             return report
         }
     }

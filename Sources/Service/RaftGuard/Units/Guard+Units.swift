@@ -34,7 +34,11 @@ extension Guard {
         if case .running(_, let schedule) = phase, schedule?.hasPassed ?? true {
             units.recordPassedCheck()
         }
+        let wasStopped = units.operatorStop.isStopped
         let stateChange = units.handle(event, at: now)
+        if let isStopped = units.operatorStop.isStopped, isStopped != wasStopped {
+            actions.append(.report(.operatorStop(isStopped: isStopped)))
+        }
         for crash in units.takeUnreportedCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }

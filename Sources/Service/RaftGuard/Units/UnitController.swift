@@ -118,6 +118,7 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
     private(set) var isPaused = false
+    private(set) var operatorStop = OperatorStopDetector()
 
     /// The time from the end of one kill of the units' processes to the next kill.
     ///
@@ -199,6 +200,7 @@ package struct UnitController: Hashable, Sendable {
     /// When the pause ends, the units are started again if the service should be running.
     mutating func setPaused(_ isPaused: Bool) {
         self.isPaused = isPaused
+        operatorStop.beginOrEndPause()
         guard !isPaused, !isIdle, !isEnding else { return }
         phase = .starting
         nextRequest = .start
@@ -382,6 +384,7 @@ extension UnitController {
             restartTrackers = units.map { _ in UnitRestartTracker(hasHealthCheck: hasHealthCheck) }
         }
         guard phase == .running else { return nil }
+        operatorStop.update(with: units, isPaused: isPaused, isShuttingDown: isShuttingDown)
         if deadDaemonDetectors.count != units.count {
             deadDaemonDetectors = units.map { _ in DeadDaemonDetector() }
         }

@@ -44,6 +44,7 @@ extension LeaderCommand {
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .systemd(let isSilent): updateSystemdStatus(isSilent: isSilent, &step)
+        case .operatorStop(let isStopped): peer.reportOperatorStop(isStopped, &step.peer)
         case .mainProcessEnded: run?.hasLostMainProcess = true
         case .workMayRemain:
             keepLeaseInUse()

@@ -145,10 +145,11 @@ extension BusCall {
     /// Returns the call that reads one property of a service, or of systemd itself if `unit` is
     /// `nil`.
     static func getProperty(_ name: String, of unit: UnitName? = nil) -> BusCall {
-        BusCall(
+        let unitInterface = name == "ActiveExitTimestampMonotonic" ? "Unit" : "Service"
+        return BusCall(
             path: unit?.objectPath ?? root, interface: "org.freedesktop.DBus.Properties",
             member: "Get",
-            arguments: [.text("\(prefix).\(unit == nil ? "Manager" : "Service")"), .text(name)])
+            arguments: [.text("\(prefix).\(unit == nil ? "Manager" : unitInterface)"), .text(name)])
     }
 }
 

@@ -106,6 +106,12 @@ extension UnitStopProgress.Commands {
 }
 
 extension UnitStatus {
+    /// The times that ascend if systemd has begun to stop a unit while its main process was running.
+    static let stopOrderProperties = [
+        "ExecMainStartTimestampMonotonic", "ActiveExitTimestampMonotonic",
+        "ExecMainExitTimestampMonotonic",
+    ]
+
     init(_ unit: UnitName, _ state: SystemdUnitState, property: (String) -> BusValue) {
         self.init("\(unit)", state.runState, hasJob: state.hasJob)
         process = UInt32(truncatingIfNeeded: property("MainPID").number)
@@ -129,5 +135,7 @@ extension UnitStatus {
         // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
         let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
         exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
+        let times = Self.stopOrderProperties.map { property($0).number }
+        hasExitedDuringStop = times[0] < times[1] && times[1] < times[2]
     }
 }
