@@ -196,7 +196,7 @@ struct ShutdownTests {
         #expect(!rig.server.node.isWillingToLead(at: rig.now))
     }
 
-    @Test("a waiting follower that is handed the leadership starts nothing, and tells its hook")
+    @Test("a follower that waits for the leader before it exits ignores a hand-over")
     func lateHandOver() {
         var rig = rig(hasHook: true)
         rig.isWillingToLead = false
@@ -204,12 +204,8 @@ struct ShutdownTests {
         rig.heartbeat(from: 2)
         rig.take([.hookEnded, .signal(.terminate)])
         rig.hear(.timeoutNow(TimeoutNow(term: Term(5), leader: NodeID(2), lease: .zero)), from: 2)
-        rig.replyAsPeers()
-        rig.take(.hookEnded)
-        rig.leadOn(for: .seconds(2))
-        #expect(rig.notices.map(\.leader) == [NodeID(2), NodeID(1), nil])
-        #expect(!rig.orders.contains { if case .start = $0 { true } else { false } })
-        #expect(rig.take(.hookEnded).exitStatus == 0)
+        #expect(rig.actions.exitStatus == nil)
+        #expect(rig.server.node.durable.term == Term(5) && rig.server.node.leader == NodeID(2))
     }
 
     @Test("during shutdown, a hung hook is killed after ten seconds, and the peer exits")

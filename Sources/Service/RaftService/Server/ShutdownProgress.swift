@@ -79,14 +79,6 @@ extension ServiceServer {
         return FollowerShutdownDelay.waitAtPlainStop
     }
 
-    /// Tells the hook that there is no leader, if this peer has found nobody to take over.
-    private mutating func notifyHookIfStillLeader() {
-        guard peer.node.isLeader else { return }
-        let term = peer.node.durable.term
-        notifier?.enqueue(
-            LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
-    }
-
     /// Advances the shutdown once the peer has handed over leadership.
     ///
     /// Sets the exit status when nothing is left to wait for.
@@ -94,20 +86,21 @@ extension ServiceServer {
         guard peer.isReadyToExit else { return }
         if shutdown?.stage == .handingOver {
             shutdown?.stage = .finalTasks
-            notifyHookIfStillLeader()
-            if !peer.node.isLeader, let wait = initialWaitForLeader {
+            // If this peer still leads, no other peer could take over, so the hook's last report
+            // says that there is no leader.
+            let term = peer.node.durable.term
+            if peer.node.isLeader {
+                notifier?.enqueue(
+                    LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
+            } else if let wait = initialWaitForLeader {
                 shutdown?.followerDelay = FollowerShutdownDelay(
-                    in: peer.node.durable.term, initialWait: wait,
-                    longestStop: command?.longestStop, at: step.now)
+                    in: term, initialWait: wait, longestStop: command?.longestStop, at: step.now)
             }
         }
         if shutdown?.stage == .finalTasks {
             if var delay = shutdown?.followerDelay {
                 let keepsWaiting = delay.shouldKeepWaiting(on: &peer, &step)
                 shutdown?.followerDelay = keepsWaiting ? delay : nil
-                // A hand-over that was already on its way makes a waiting follower the leader. It
-                // starts no service, and passes the leadership on if it can.
-                if !keepsWaiting { notifyHookIfStillLeader() }
             }
             notifier?.advance(&step)
             guard shutdown?.followerDelay == nil else { return }
