@@ -54,8 +54,10 @@ extension RealProcesses {
             #expect(
                 last.message == "fdatasync \(cluster.directory.file("data-1"))/state: "
                     + "No space left on device; make room on the disk and start again")
-            try cluster.waitForLeader(among: [NodeID(2), NodeID(3)])
             _ = strace
+            // Peer 1 may have died before peer 2 heard from it, and then peer 2 may not vote yet.
+            try cluster.peers[0].start()
+            try cluster.waitForLeader()
         }
 
         /// Kills a peer if it is still running, and reads its trace.
