@@ -180,7 +180,8 @@ struct ContainerAnalysisTests {
     }
 
     @Test(
-        "a monitor of Podman shows its own container, but not one in which it only runs a command")
+        "a monitor of Podman shows its own container, but not one in which it only runs a command",
+        .needsRight(to: .createNamespaces))
     func podmanMonitors() async {
         await #expect(processExitsWith: .success) {
             let scope = "machine.slice/libpod-12ab.scope"
