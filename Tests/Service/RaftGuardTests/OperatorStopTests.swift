@@ -46,7 +46,7 @@ import Testing
     }
 
     @Test("a stop counts only during a pause, and not in a shutdown")
-    func circumstances() {
+    func onlyDuringPause() {
         for (isPaused, isShuttingDown) in [(false, false), (true, true)] {
             var detector = OperatorStopDetector()
             for status in [unit(.active), unit(.changing, job: "stop"), unit(.inactive)] {

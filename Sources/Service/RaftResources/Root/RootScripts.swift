@@ -1,7 +1,7 @@
 /// The health check, the hook and the cleanup of a peer that runs as root.
 ///
 /// Suppose that the check is `/srv/app/health`, which came with the application and belongs to its
-/// account. Whoever breaks into the application can then edit the check, and so become root.
+/// account. An intruder in the application can then edit the check, and so become root.
 package struct RootScripts: Sendable {
     /// A file that root would run, and that another user can replace.
     package struct Exposure: Equatable, Sendable {

@@ -12,7 +12,7 @@ struct ShellAnalysis {
 
     /// The absolute paths of the programs and scripts that run as root if the shell does.
     ///
-    /// A path need not exist. For `curl`, the list has each place in `PATH` up to the first hit,
+    /// A path may be missing. For `curl`, the list has each place in `PATH` up to the first hit,
     /// because a new file in any of them would run instead.
     private(set) var filesRunAsRoot: [String] = []
 
