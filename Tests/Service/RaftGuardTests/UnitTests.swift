@@ -72,8 +72,7 @@ import Testing
         reportStatus(.active)
         rig.order(.pause(true))
         failChecks(until: 20_000)
-        let reports = [GuardReport.operatorStop(isStopped: true), .activating(Term(7))]
-        #expect(reportStatus(.inactive) == reports.map(GuardAction.report))
+        #expect(reportStatus(.inactive) == [.report(.activating(Term(7)))])
         #expect(rig.time(of: .spawn(.check, Term(7))) == nil)
         // The query that follows this signal is still pending when the pause ends.
         rig.handle(.unit(.changed))

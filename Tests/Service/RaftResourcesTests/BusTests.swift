@@ -94,11 +94,6 @@ struct BusTests {
                 { _ in }
             ),
             ("active", "", ["RuntimeMaxUSec": 1], { $0.hasRuntimeLimit = true }),
-            (
-                "active", "",
-                ["ActiveExitTimestampMonotonic": 5, "ExecMainExitTimestampMonotonic": 6],
-                { $0.hasExitedDuringStop = true }
-            ),
             ("active", "", ["Type": "forking"], { $0.isForking = true }),
         ]
         for (state, subState, settings, change) in cases {

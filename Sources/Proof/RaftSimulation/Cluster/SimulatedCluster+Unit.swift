@@ -85,6 +85,7 @@ extension SimulatedCluster {
         if isInjecting(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
         handleUnitRequest(request, at: index)
         peers[index].unit.recordReply(to: request, byGuard: toGuard)
+        defer { if toGuard { peers[index].unit.hasUnreportedStop = false } }
         return .replied([peers[index].unit.status(settings.unitRestart)])
     }
 

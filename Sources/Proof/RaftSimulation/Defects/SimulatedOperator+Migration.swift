@@ -59,6 +59,7 @@ extension SimulatedOperator {
             return cluster.setDefect(isRunning ? nil : .failsCheck, at: host)
         }
         if !isRunning { cluster.endServiceRun(at: host) }
+        cluster.peers[host].unit.hasUnreportedStop = !isRunning
         cluster.handleUnitRequest(isRunning ? .start : .stop(resets: false), at: host)
     }
 

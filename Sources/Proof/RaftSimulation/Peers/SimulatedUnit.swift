@@ -35,6 +35,9 @@ struct SimulatedUnit: Sendable {
     /// Whether systemd has begun to stop the current run.
     var isStopping = false
 
+    /// Whether the operator has stopped the unit since systemd last answered the guard process.
+    var hasUnreportedStop = false
+
     var markers: [UnitMarker: String] = [:]
     var work = (ofGuard: UnitWork(), ofPeer: UnitWork())
 
@@ -67,6 +70,7 @@ struct SimulatedUnit: Sendable {
     func status(_ restart: UnitRestartSettings) -> UnitStatus {
         var status = UnitStatus("unit", state, hasJob: state == .changing)
         status.hasStopJob = state == .changing && isStopping
+        status.isStopRequested = status.hasStopJob || hasUnreportedStop
         status.process = hasProcesses ? process : 0
         status.restarts = restarts
         status.restartDelay = restart.delay

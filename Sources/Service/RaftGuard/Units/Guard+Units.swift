@@ -34,9 +34,9 @@ extension Guard {
         if case .running(_, let schedule) = phase, schedule?.hasPassed ?? true {
             units.recordPassedCheck()
         }
-        let wasStopped = units.operatorStop.isStopped
+        let wasStopped = units.isStoppedByOperator
         let stateChange = units.handle(event, at: now)
-        if let isStopped = units.operatorStop.isStopped, isStopped != wasStopped {
+        if let isStopped = units.isStoppedByOperator, isStopped != wasStopped {
             actions.append(.report(.operatorStop(isStopped: isStopped)))
         }
         for crash in units.takeUnreportedCrashes() {

@@ -118,7 +118,10 @@ package struct UnitController: Hashable, Sendable {
     ///
     /// During a pause, the controller starts no unit, and does not treat a unit's end as a failure.
     private(set) var isPaused = false
-    private(set) var operatorStop = OperatorStopDetector()
+    /// Whether the operator has stopped a unit, or `nil` if no status of this pause has shown that.
+    ///
+    /// It becomes false once all units are active.
+    private(set) var isStoppedByOperator: Bool?
 
     /// The time from the end of one kill of the units' processes to the next kill.
     ///
@@ -200,7 +203,7 @@ package struct UnitController: Hashable, Sendable {
     /// When the pause ends, the units are started again if the service should be running.
     mutating func setPaused(_ isPaused: Bool) {
         self.isPaused = isPaused
-        operatorStop.beginOrEndPause()
+        isStoppedByOperator = nil
         guard !isPaused, !isIdle, !isEnding else { return }
         phase = .starting
         nextRequest = .start
@@ -384,7 +387,7 @@ extension UnitController {
             restartTrackers = units.map { _ in UnitRestartTracker(hasHealthCheck: hasHealthCheck) }
         }
         guard phase == .running else { return nil }
-        operatorStop.update(with: units, isPaused: isPaused, isShuttingDown: isShuttingDown)
+        if isPaused, !isShuttingDown { detectOperatorStop(of: units) }
         if deadDaemonDetectors.count != units.count {
             deadDaemonDetectors = units.map { _ in DeadDaemonDetector() }
         }
@@ -415,6 +418,13 @@ extension UnitController {
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
         return activityChange(since: previousProcess)
+    }
+
+    private mutating func detectOperatorStop(of units: [UnitStatus]) {
+        let isStopped = units.contains(where: \.isStopRequested)
+        if isStopped || units.allSatisfy({ $0.state == .active }) {
+            isStoppedByOperator = isStopped
+        }
     }
 
     private func activityChange(since previousProcess: UInt32?) -> StateChange? {

@@ -143,8 +143,8 @@ package struct UnitStatus: Hashable, Sendable {
     /// How the last main process ended.
     package var exit = ProcessEnd.status(0)
 
-    /// Whether the last main process ended only after systemd had begun to stop the unit.
-    package var hasExitedDuringStop = false
+    /// Whether somebody is stopping the unit, or has stopped it since the previous status.
+    package var isStopRequested = false
 
     /// Whether the unit is spared from the kill, because only its `ExecStop=` can end its work.
     package var isSpared = false

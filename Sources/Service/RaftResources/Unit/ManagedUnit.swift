@@ -8,6 +8,7 @@ final class ManagedUnit {
     let gate: UnitGate
     private(set) var group: ControlGroup
     private(set) var work = UnitWork()
+    var stopJobs: StopJobTracker
 
     /// The unit's settings and state when `raftd` started, which are empty in the guard process.
     private let initialSettings: UnitSettings
@@ -16,6 +17,7 @@ final class ManagedUnit {
         gate = UnitGate(unit.name, cluster: cluster)
         group = ControlGroup(path: unit.controlGroup)
         initialSettings = unit.settings
+        stopJobs = StopJobTracker(unit.name)
     }
 
     private func apply(_ changes: [MarkerChange]) {
@@ -85,6 +87,8 @@ final class ManagedUnit {
             apply(work.record(observation, given: self))
         case .stopping(let progress): apply(work.record(progress, given: self))
         }
+        status.isStopRequested = stopJobs.takeStopRequest(
+            hasStopJob: status.hasStopJob, boundUnits: reply.boundUnits)
         status.isSpared = work.isSpared(given: self)
         return status
     }
@@ -92,6 +96,7 @@ final class ManagedUnit {
     func finish(isOwnRun: Bool) {
         try? FileUtilities.remove(gate.environmentPath)
         apply(work.finish(isOwnRun: isOwnRun))
+        stopJobs = StopJobTracker(gate.unit)
     }
 }
 

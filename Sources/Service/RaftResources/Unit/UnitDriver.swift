@@ -159,6 +159,12 @@ extension UnitDriver {
             return [.disconnected]
         }
         pending?.exchange.replies += messages.filter { $0.kind != .signal }
+        for signal in messages where signal.kind == .signal {
+            for unit in units {
+                unit.stopJobs.handleSignal(
+                    signal.member, from: signal.path, body: signal.decodeBody)
+            }
+        }
         let paths = messages.isEmpty ? [] : names.map(\.objectPath)
         let hasChanged = messages.contains { paths.contains($0.path) || $0.member == "JobRemoved" }
         return finishExchangeIfComplete() + (hasChanged ? [.changed] : [])

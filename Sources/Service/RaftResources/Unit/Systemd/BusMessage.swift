@@ -87,20 +87,22 @@ struct BusMessage: Hashable {
 
     /// The return values of a reply, or the text of an error.
     ///
-    /// The body of a signal is not decoded, because nothing needs it.
+    /// It is empty in a signal. Most signals are about other units, and are never decoded.
     private(set) var body = BusValue.list([])
+
+    private var reader: BusReader
+    private var signature = ""
 
     /// Removes the first message from `unread` and decodes it, or returns `nil` if the message is
     /// not complete yet.
     init?(from unread: inout ArraySlice<UInt8>) {
-        var reader = BusReader(unread)
+        reader = BusReader(unread)
         guard unread.count >= 16, let start = reader.readValue(of: "(yyyyuuu)") else { return nil }
         let length = (16 + Int(start[6].number) + 7) & ~7 + Int(start[4].number)
         guard unread.count >= length else { return nil }
         reader = BusReader(unread.prefix(length))
         unread = unread.dropFirst(length)
         kind = Kind(rawValue: UInt8(start[1].number))
-        var signature = ""
         for field in reader.readValue(of: "(yyyyuua(yv))")?[6].list ?? [] {
             switch field[0].number {
             case 1: path = field[1].text
@@ -109,12 +111,17 @@ struct BusMessage: Hashable {
             case _: break
             }
         }
-        if kind != .signal { body = reader.readValue(of: "(\(signature))") ?? body }
+        if kind != .signal { body = decodeBody() }
+    }
+
+    func decodeBody() -> BusValue {
+        var reader = reader
+        return reader.readValue(of: "(\(signature))") ?? .list([])
     }
 }
 
 /// Decodes the values in one D-Bus message.
-private struct BusReader {
+private struct BusReader: Hashable {
     private let bytes: ArraySlice<UInt8>
     private var offset = 0
 

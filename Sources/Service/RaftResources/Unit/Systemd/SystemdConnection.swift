@@ -145,7 +145,7 @@ extension BusCall {
     /// Returns the call that reads one property of a service, or of systemd itself if `unit` is
     /// `nil`.
     static func getProperty(_ name: String, of unit: UnitName? = nil) -> BusCall {
-        let unitInterface = name == "ActiveExitTimestampMonotonic" ? "Unit" : "Service"
+        let unitInterface = name == "BindsTo" ? "Unit" : "Service"
         return BusCall(
             path: unit?.objectPath ?? root, interface: "org.freedesktop.DBus.Properties",
             member: "Get",
@@ -159,7 +159,7 @@ extension UnitName {
 }
 
 extension String {
-    fileprivate var unitObjectPath: String {
+    var unitObjectPath: String {
         let label = utf8.enumerated().map { index, byte in
             let isLeadingDigit = index == 0 && byte.isDigit
             let isKept = byte.isLetterOrDigit && !isLeadingDigit

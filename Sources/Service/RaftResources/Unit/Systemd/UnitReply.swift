@@ -13,6 +13,9 @@ struct UnitReply {
     /// The unit's control group, or `nil` if it has none or the request did not ask for it.
     let controlGroup: ControlGroup?
 
+    /// The units in `BindsTo=`, if the request asked for them.
+    let boundUnits: [String]
+
     /// Returns one reply for each unit, or `nil` if systemd has not listed them all.
     static func decode(_ exchange: BusExchange, to request: UnitRequest, about units: [UnitName])
         -> [UnitReply]?
@@ -41,6 +44,7 @@ struct UnitReply {
         let state = SystemdUnitState(entry[3].text, entry[4].text, hasJob: entry[7].number != 0)
         status = UnitStatus(unit, state, property: property)
         status.hasStopJob = entry[8].text == "stop"
+        boundUnits = property("BindsTo").texts
         let group = property("ControlGroup").text
         controlGroup =
             group.isEmpty ? nil : ControlGroup(path: InstalledUnit.cgroupMountPoint + group)
@@ -106,12 +110,6 @@ extension UnitStopProgress.Commands {
 }
 
 extension UnitStatus {
-    /// The times that ascend if systemd has begun to stop a unit while its main process was running.
-    static let stopOrderProperties = [
-        "ExecMainStartTimestampMonotonic", "ActiveExitTimestampMonotonic",
-        "ExecMainExitTimestampMonotonic",
-    ]
-
     init(_ unit: UnitName, _ state: SystemdUnitState, property: (String) -> BusValue) {
         self.init("\(unit)", state.runState, hasJob: state.hasJob)
         process = UInt32(truncatingIfNeeded: property("MainPID").number)
@@ -135,7 +133,5 @@ extension UnitStatus {
         // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
         let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
         exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
-        let times = Self.stopOrderProperties.map { property($0).number }
-        hasExitedDuringStop = times[0] < times[1] && times[1] < times[2]
     }
 }

@@ -32,7 +32,7 @@ extension UnitRequest {
                 + callsToReadProperties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
                 + callsToReadProperties(["ControlGroup", "Restart", "RestartUSec"])
                 + callsToReadProperties(["RestartUSecNext", "RestartForceExitStatus"])
-                + callsToReadProperties(["RuntimeMaxUSec"] + UnitStatus.stopOrderProperties)
+                + callsToReadProperties(["RuntimeMaxUSec", "BindsTo"])
                 + callsToReadProperties(UnitObservation.properties)
                 + callsToReadProperties(UnitTraits.properties)
         case .stop(let resets):
