@@ -62,7 +62,7 @@ extension AppendEntries: WireObject {
             snapshot: try fields.contains("snapshot")
                 ? SnapshotPiece(fields.object("snapshot")) : nil)
         recentRuns = try fields.recentRuns()
-        isStoppedByOperator = try fields.flagIfPresent("stopped")
+        if fields.contains("stopped") { isStoppedByOperator = try fields.flagIfPresent("stopped") }
         guard hasValidEntries else { throw fields.malformedError("entries") }
     }
 
@@ -89,7 +89,7 @@ extension AppendEntries: WireObject {
         try fields.writeMicrosecondsIfPresent(roundTrip, "roundTripMicroseconds")
         if let snapshot { try fields.write(snapshot, "snapshot") }
         if let recentRuns { try fields.write(recentRuns, "runs") }
-        fields.writeIfSet(isStoppedByOperator, "stopped")
+        if let isStoppedByOperator { fields.write(isStoppedByOperator, "stopped") }
     }
 }
 

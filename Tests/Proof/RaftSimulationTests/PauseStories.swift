@@ -115,6 +115,21 @@ struct PauseStories {
         #expect(run.cluster.violations == [])
     }
 
+    @Test(
+        "a stop still counts after a transfer or a drain has failed",
+        arguments: [[Query.transfer(to: nil)], [.drain, .undrain]])
+    func failedOrderAfterStop(_ queries: [Query]) throws {
+        var (run, host) = try startUnit(seed: 1)
+        run.cluster.sendQuery(.pause(true), to: host)
+        run.cluster.run(for: .seconds(1))
+        run.setServer(on: host, isRunning: false)
+        run.cluster.run(for: .seconds(1))
+        run.failHandOver(from: host, requestedBy: queries)
+        try #require(run.cluster.leader == host)
+        #expect(run.peers.allSatisfy { $0.disk.isStoppedByOperator })
+        #expect(run.cluster.violations == [])
+    }
+
     @Test("a leader that was drained before its pause hands over once it finds a successor")
     func earlierDrain() throws {
         var (run, host) = try start(.resign, peers: 2)

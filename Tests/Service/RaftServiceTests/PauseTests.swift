@@ -69,6 +69,31 @@ import Testing
         #expect(rig.saved.compactMap(\.isStoppedByOperator) == [true, false])
     }
 
+    @Test(
+        "a witness ends a stop only if it can know of a resume",
+        arguments: [
+            // The witness runs 0.10.0, has not heard of the stop, or is resumed while it leads.
+            (true, [nil], true), (true, [false], true), (true, [true, false], false),
+            // A follower has missed the resume, which only a newer witness can pass on.
+            (false, [nil], true), (false, [false], false),
+        ] as [(Bool, [Bool?], Bool)])
+    func witness(isPaused: Bool, heard: [Bool?], staysStopped: Bool) {
+        var settings = Rig.settings(peers: Rig.peers(1, 0, 1))
+        settings.isPaused = isPaused
+        settings.isStoppedByOperator = true
+        var rig = Rig(settings, command: nil)
+        for isStopped in heard {
+            var request = AppendEntries(
+                term: Term(5), leader: NodeID(2), previous: LogPosition(term: .zero, index: .zero),
+                entries: [], commit: .zero)
+            request.isStoppedByOperator = isStopped
+            let digest = rig.server.peer.digest
+            _ = rig.hear(.appendEntries(request), from: 2, configuration: digest)
+        }
+        #expect(rig.server.peer.settings.isStoppedByOperator == staysStopped)
+        #expect(rig.server.peer.isPaused == (isPaused && staysStopped))
+    }
+
     @Test("a stop of the unit does not count once raftd itself is stopping")
     func stopDuringExit() {
         var rig = paused()

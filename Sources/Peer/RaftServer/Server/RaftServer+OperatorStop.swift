@@ -24,18 +24,49 @@ extension RaftServer {
         if node.isLeader { appendEmptyEntry(&step) }
     }
 
+    /// Lets the successor of a requested hand-over start the service, or takes that back.
+    ///
+    /// Only the followers forget the stop. This peer needs it again if the hand-over fails.
+    mutating func setOperatorStopWaived(_ isWaived: Bool, _ step: inout ServerStep) {
+        guard settings.isStoppedByOperator, isWaived != isOperatorStopWaived else { return }
+        isOperatorStopWaived = isWaived
+        if node.isLeader { appendEmptyEntry(&step) }
+    }
+
+    /// Ends the waiver once another peer leads, or this peer leads and no longer tries to hand over.
+    mutating func endWaiverAfterHandOver(_ step: inout ServerStep) {
+        guard isOperatorStopWaived, node.leader != nil else { return }
+        if node.isLeader, node.isDrained || isStoppingOrHandingOver(at: step.now) { return }
+        setOperatorStopWaived(false, &step)
+    }
+
+    var operatorStopToSend: Bool? {
+        if settings.isStoppedByOperator, !isOperatorStopWaived { return true }
+        return hasPriorityZero(node.id) ? false : nil
+    }
+
     /// Adopts what the current leader says about a stop by the operator.
+    ///
+    /// A witness starts no service, so a stop that it does not know of must outlast its term. A
+    /// witness that runs 0.10.0 says nothing, and a newer one may have missed the stop. So the
+    /// paused peer believes a witness only if that has reported the stop in the same term, and was
+    /// then resumed.
     mutating func adoptOperatorStop(from message: Message, _ step: inout ServerStep) {
-        guard case .appendEntries(let request) = message, request.term >= node.durable.term,
-            request.isStoppedByOperator != settings.isStoppedByOperator
+        guard case .appendEntries(let request) = message, request.term >= node.durable.term
         else { return }
+        let isStopped = request.isStoppedByOperator == true
+        if isStopped { termOfOperatorStop = request.term }
+        guard isStopped != settings.isStoppedByOperator else { return }
         // A request that is full of entries has lost all optional fields, including its cause.
         let isComplete = request.isEmpty || request.cause != nil
         let isOvertaken = request.term == node.log.last.term && request.last < node.log.last.index
         guard isComplete, !isOvertaken else { return }
-        saveOperatorStop(request.isStoppedByOperator, &step)
-        // A pause outlasts a witness's term, but not a `raftctl resume` during that term.
-        if isPaused, !request.isStoppedByOperator { savePauseState(isPaused: false, &step) }
+        if hasPriorityZero(request.leader) {
+            guard request.isStoppedByOperator != nil else { return }
+            guard !isPaused || termOfOperatorStop == request.term else { return }
+        }
+        saveOperatorStop(isStopped, &step)
+        if isPaused, !isStopped { savePauseState(isPaused: false, &step) }
     }
 
     /// Pauses a new leader before it can start a service that the operator has stopped.
@@ -46,6 +77,7 @@ extension RaftServer {
 
     private mutating func saveOperatorStop(_ isStopped: Bool, _ step: inout ServerStep) {
         settings.isStoppedByOperator = isStopped
+        isOperatorStopWaived = false
         if node.storage == .writable { step.save(DurableChange(isStoppedByOperator: isStopped)) }
     }
 }

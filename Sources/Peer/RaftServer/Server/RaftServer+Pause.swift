@@ -18,9 +18,9 @@ extension RaftServer {
     mutating func setPaused(_ isPaused: Bool, _ step: inout ServerStep) -> String? {
         let isResumingWithoutLeader = !isPaused && node.leader == nil
         guard node.isLeader || isResumingWithoutLeader else { return "it does not lead" }
-        var isLeaving = !wantsWork
-        if case .underWay = node.transferRefusal(to: nil, at: step.now) { isLeaving = true }
-        guard !isPaused || !isLeaving else { return "it is stopping or handing over" }
+        guard !isPaused || !isStoppingOrHandingOver(at: step.now) else {
+            return "it is stopping or handing over"
+        }
         guard isPaused != self.isPaused else { return nil }
         guard node.storage == .writable else { return "it cannot write its files" }
         savePauseState(isPaused: isPaused, &step)
@@ -35,10 +35,17 @@ extension RaftServer {
     /// The exception is a new leader with priority 0 (a witness). It leads only to pass on its
     /// entries, so the pause continues.
     mutating func endPauseIfAnotherPeerLeads(_ step: inout ServerStep) {
-        guard isPaused, let leader = node.leader, leader != node.id,
-            !node.membership.contains(leader) || node.membership.priority(of: leader) > 0
+        guard isPaused, let leader = node.leader, leader != node.id, !hasPriorityZero(leader)
         else { return }
         savePauseState(isPaused: false, &step)
+    }
+
+    func hasPriorityZero(_ peer: NodeID) -> Bool {
+        node.membership.contains(peer) && node.membership.priority(of: peer) == 0
+    }
+
+    func isStoppingOrHandingOver(at now: Instant) -> Bool {
+        if case .underWay = node.transferRefusal(to: nil, at: now) { true } else { !wantsWork }
     }
 
     mutating func savePauseState(isPaused: Bool, _ step: inout ServerStep) {

@@ -236,7 +236,7 @@ extension RaftServer {
             if let blocker = node.rankSuccessors(at: step.now).blocker(ofTransferTo: target) {
                 return ControlRefusal(blocker, target: target)
             }
-            announceOperatorStop(false, &step)
+            setOperatorStopWaived(true, &step)
             beginHandOver(.transferring(to: target, because: .requested))
         case .underWay: break
         case let refusal?: return ControlRefusal(refusal)
@@ -252,7 +252,7 @@ extension RaftServer {
     private mutating func setDrained(_ isDrained: Bool, _ step: inout ServerStep) -> String? {
         // Like a transfer, this asks for the service to start elsewhere.
         if isDrained, node.storage == .writable, canHandOver(at: step.now) {
-            announceOperatorStop(false, &step)
+            setOperatorStopWaived(true, &step)
         }
         guard isDrained != node.isDrained else {
             // The client takes this reply to mean that the drain has succeeded, so the peer may no

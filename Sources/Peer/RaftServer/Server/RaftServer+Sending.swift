@@ -90,7 +90,7 @@ extension RaftServer {
             return .probeReply(reply)
         case .appendEntries(var request):
             if request.isEmpty { request.recentRuns = recentRunsToSend }
-            request.isStoppedByOperator = settings.isStoppedByOperator
+            request.isStoppedByOperator = operatorStopToSend
             return .appendEntries(request)
         case .timeoutNow(var request) where !request.isLeaderDead:
             request.recentRuns = recentRunsToSend

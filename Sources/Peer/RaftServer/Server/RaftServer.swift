@@ -36,6 +36,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package internal(set) var digest: ConfigurationDigest
     let codec: DatagramCodec
     var lifecycle = Lifecycle.running
+    /// Whether a requested hand-over is under way, which starts a stopped service elsewhere.
+    var isOperatorStopWaived = false
+    /// The latest term whose leader has told this peer that the operator has stopped the service.
+    var termOfOperatorStop: Term?
     var peers: PeerDirectory
     var connectivityChecks = ConnectivityChecks()
     var distantFollowers = DistantFollowerDetector()
@@ -279,6 +283,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             Self.copyBackRandomGenerator(&generator, from: lent)
         }
         advanceLifecycle(&step)
+        endWaiverAfterHandOver(&step)
         serveClients(&step)
         checkIfStateMachineCaughtUp()
         finishOutageStep(&step)

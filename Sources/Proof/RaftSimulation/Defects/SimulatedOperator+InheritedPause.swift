@@ -48,6 +48,7 @@ extension SimulatedOperator {
         setServer(on: host, isRunning: false)
         cluster.runForAFewSeconds()
         let starts = cluster.statistics[.commands]
+        if generator.oneIn(3) { failHandOver(from: host, requestedBy: [.transfer(to: nil)]) }
         lose(host, by: loss)
         cluster.run(for: .microseconds(recoveryTimeLimit))
         bringBack(host)
@@ -65,6 +66,17 @@ extension SimulatedOperator {
         }
         verifyVerdict(on: leader, isServing: false)
         verifyResumeIsNotUndone(on: leader)
+    }
+
+    /// Asks for a hand-over just after all followers have lost power, and then starts them again.
+    mutating func failHandOver(from host: Int, requestedBy queries: [Query]) {
+        let followers = peers.indices.filter { $0 != host }
+        for index in followers { cluster.powerOff(index) }
+        for query in queries {
+            cluster.sendQuery(query, to: host)
+            cluster.run(for: .microseconds(recoveryTimeLimit))
+        }
+        for index in followers { bringBack(index) }
     }
 
     /// Checks that a peer which has missed `raftctl resume` does not bring the pause back.
