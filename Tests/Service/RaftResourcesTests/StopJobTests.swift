@@ -18,6 +18,7 @@ import Testing
         ("a stop", stop + [.removed(7), .app("inactive")], true),
         ("a stop after a crash", [.app("failed"), .app("failed", job: 7), .removed(7)], true),
         ("a stop of the bound unit", [.bound("inactive", job: 6)] + stop + [.removed(7)], true),
+        ("a stop and a start", stop + [.removed(7), .app("active", start: 2)], false),
         ("a clean exit", [.app("deactivating"), .app("inactive")], false),
         ("try-restart after a crash", [.app("failed"), .removed(7)], false),
         ("a reload", [.app("reloading", job: 7), .app("active", job: 7), .removed(7)], false),

@@ -64,6 +64,7 @@ struct UnitDriverTests {
                 ]
                 var expected = UnitStatus("app.service", .active, hasJob: true)
                 expected.hasStopJob = true
+                expected.isStopRequested = true
                 expected.stopsAfter = ["proxy.service"]
                 expected.isStopDeadlocked = other == "peer.service"
                 #expect(try rig.status(.stop(resets: false)) == expected)

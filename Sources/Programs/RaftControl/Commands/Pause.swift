@@ -93,7 +93,8 @@ extension Command {
 private func noticeAboutTakeover(of command: CommandReport?) -> String {
     let loss = "If this machine dies, hangs or is cut off, or its raftd stops, another one"
     if let command, !command.isAddressOnly, command.commandEndInPause == nil {
-        return "\(loss) takes over. It starts the service only if you have not stopped it here."
+        return "\(loss) takes over. It starts the service only if you have not stopped it here "
+            + "with systemctl stop."
     }
     let takeover =
         command?.isAddressOnly == true ? "takes the address" : "takes over and starts the service"

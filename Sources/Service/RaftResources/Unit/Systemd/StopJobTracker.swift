@@ -51,6 +51,8 @@ struct StopJobTracker {
             // The loss outlasts the job, because a reply that still shows the job may be on its way.
             if isInactive && id != 0 || state == .active && id == 0 { hasLostBoundUnit = false }
         }
+        // A start may follow before the guard has asked.
+        if state == .active { hasUnreportedStop = false }
         isInactive = state == .inactive
         lastStartAttempt = startAttempt
     }
