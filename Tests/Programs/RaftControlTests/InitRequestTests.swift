@@ -88,7 +88,7 @@ struct InitRequestTests {
         #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
         #expect(!file.bootstrapConditions.needsKey)
         #expect(
-            request.nextCommands(ownID: NodeID(2)) == [
+            request.nextCommands(ownID: NodeID(2)).map(\.line) == [
                 "raftctl invite web | ssh db1 raftctl join",
                 "raftctl invite web | ssh db3 raftctl join", "raftctl --cluster web wait --ready",
             ])

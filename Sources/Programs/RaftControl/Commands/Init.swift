@@ -260,7 +260,7 @@ private struct Initialization {
             request.service.raftdArguments.isEmpty ? "leads" : "\(request.service.kind.keeps) of"
         try context.console.write(
             lines: ["This machine \(subject) \(request.name), as peer \(id). Next, run:", ""]
-                + request.nextCommands(ownID: id).map { "  \($0)" })
+                + request.nextCommands(ownID: id).map { "  \($0.line)" })
     }
 }
 

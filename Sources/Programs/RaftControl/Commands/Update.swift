@@ -23,7 +23,7 @@ extension Command {
     /// The command changes only the machine that it runs on, and prints the commands that carry the
     /// change to the other machines. It continues even if no peer replies, because an update needs
     /// no majority. See `SetupPlan` for a walk through its stages, most of which run in
-    /// `CommandContext.applyUpdate(to:on:_:)`.
+    /// `CommandContext.checkUpdate(of:on:_:)`.
     ///
     /// If no option asks for a change, `CommandContext.rewriteOutdatedGateDropIns(on:_:_:)` runs
     /// instead.
@@ -83,15 +83,13 @@ extension Command {
 
         var context = baseContext
         context.configurationPath = installation.paths.clusterFile
-        let client = try context.makeClient()
-        try client.followLocalRedirects()
-        let view = try client.fetchClusterView(
-            until: context.withDefaultTimeout(.seconds(1)).withFreshDeadline.deadline)
+        let view = try context.fetchViewForUpdate()
 
         if arguments.operands.count > 1 || arguments.has(.move)
             || !arguments.changedSettings.isEmpty
         {
-            return try context.applyUpdate(to: oldFiles, on: installation, view)
+            let update = try context.checkUpdate(of: oldFiles, on: installation, view)
+            return try context.apply(update, on: installation, view)
         }
         let currentSettings = ["raftctl update", installation.paths.name] + oldFiles.shellArguments
         return try context.rewriteOutdatedGateDropIns(
@@ -128,160 +126,16 @@ extension CommandContext {
         return try printSetupResult(outcome, [settingsLine] + (isJSON ? notices : []) + preview)
     }
 
-    /// Tries out a new health check, and returns the lines to print about the result.
-    ///
-    /// The trial is skipped if it cannot work here, for example because the service does not run on
-    /// this machine.
-    ///
-    /// - Throws: `CommandError` if the health check runs and fails.
-    private func tryNewHealthCheck(
-        of setup: ValidatedSetup, replacing oldService: ServiceDefinition,
-        on installation: Installation,
-        _ view: ClusterView
-    ) throws -> [String] {
-        let service = setup.files.service
-        let report = view.report(of: setup.id)
-        var trial = try installation.gatherTrialInputs(for: service, report, arguments)
-        trial.knownChecks = [oldService.options.check].compactMap(\.self)
-        let hasMatchingPeer =
-            try report?.command != nil && installation.peerProcess(running: service.options) != nil
-        trial.hasPeerEnvironment = hasMatchingPeer
-        // With `--check-on all`, every machine runs the health check, so a follower can test it
-        // too.
-        let canTestHere = trial.canCheckPassHere || service.options.checkScope == .all
-        trial.canCheckPassHere = hasMatchingPeer && canTestHere
-        var lines: [String]
-        switch trial.decision {
-        case .notNew: return []
-        case .skip(let reason):
-            lines = ["The new health check is untried, because \(reason)."]
-            if !trial.isWaived, !trial.canCheckPassHere {
-                lines.append(HealthCheckTrial.adviceForDeferredTrial)
-            }
-        case .run:
-            if let failure = try installation.runHealthCheck(
-                of: service, id: setup.id, in: loadConfiguration(), report)
-            {
-                throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
-            }
-            lines = ["The new health check has passed."]
-        }
-        return lines + [service.healthCheckScopeNotice].compactMap(\.self)
-    }
-
-    /// Applies the options of `raftctl update` to this machine's files, and prints what the
-    /// operator must do next.
-    ///
-    /// All checks come before the first change, so an error in the options leaves the machine as it
-    /// was. `view` is the state of the cluster before the update.
-    fileprivate func applyUpdate(
-        to old: SharedClusterFiles, on installation: Installation, _ view: ClusterView
+    /// Applies an update to this machine, and prints what the operator must do next.
+    fileprivate func apply(
+        _ update: ClusterUpdate, on installation: Installation, _ view: ClusterView
     ) throws -> ExitStatus {
-        let installedState = installation.installedState
-        let oldConfiguration = try loadConfiguration()
-        let moves = try ClusterFileEditor(old.clusterFileText).requestedMoves(
-            arguments, installedState.record,
-            members: installedState.voters + (view.newestMembershipReport?.members ?? []))
-        let files = try filesWithOptionsApplied(to: old, moves, installedState)
-        if arguments.has(.floatingAddress) { try files.service.rejectTooManyAddresses() }
-
-        // Check that this machine and the cluster can use the new files.
-        let (addressUpdate, checkableFiles) = try installation.checkAddressChange(
-            from: old, to: files, moves: moves, otherArguments: arguments.changedSettings, view)
-        let setup = try installation.validateSetup(files, checking: checkableFiles)
-        let facts = try installation.readMachineFacts(for: setup)
-        let formerID = try installation.ownID(in: oldConfiguration, owner: installedState.owner)
-        // An earlier update may still be waiting for a restart of the peer.
-        let earlierOutcome = SetupOutcome(of: formerID, in: oldConfiguration, on: facts, view)
-        try setup.checkServiceIsNotOverridden(on: facts)
-        try MissedChangeCheck(
-            files: old, newFiles: setup.files, installedState: installedState, ownID: formerID,
-            view: viewDespiteOtherKeys(view, of: oldConfiguration, ownID: formerID)
-        ).run(naming: oldConfiguration)
-        try setup.checkMembershipChange(from: oldConfiguration, installedState)
-        try installation.checkNewPort(
-            in: setup.configuration, replacing: oldConfiguration, earlierOutcome)
-        try setup.rejectUnsupportedUnits(except: old.service.resolvingUnitAliases.options.units)
-        if arguments.has(.checkCommand) { try setup.rejectCheckThatFindsPeer(installation.paths) }
-        let addsUnit = !Set(setup.files.service.options.units)
-            .isSubset(of: old.service.resolvingUnitAliases.options.units)
-        try installation.rejectScriptsThatExposeRoot(in: setup.files.service) {
-            addsUnit || arguments.has($0)
-        }
-        try setup.checkThatNoNameIsMulticast(
-            except: old.service.options.addresses.isEmpty
-                ? [] : oldConfiguration.peers.map(\.address))
-        try setup.checkFloatingIPsAreUnused(
-            exceptThoseOf: old.service, view,
-            isOnFinalNetwork: !addressUpdate.pendingMoves.contains { $0.id == setup.id })
-        let healthCheckLines = try tryNewHealthCheck(
-            of: setup, replacing: old.service, on: installation, view)
-
-        // Install the files and reload the peer. In a dry run, the executor changes nothing.
-        let outcome = SetupOutcome(installing: setup, over: old, on: facts, view)
-        let plan = SetupPlan.updating(to: setup, over: old, on: facts)
-        try SetupExecutor(installation: installation, context: self).run(plan)
-
-        // Work out the commands that carry the change to the other machines.
-        let isServiceNew =
-            setup.files.service != old.service.resolvingUnitAliases
-            || earlierOutcome.isServiceOutdated
-        let peersToRestart = setup.peersToRestart(
-            replacing: oldConfiguration, isServiceNew: isServiceNew, outcome, view)
-        let running = old.withRunningService(on: facts)
-        let oldCleanup = running.service.options.cleanup
-        let rolloutPlan = RolloutPlan(
-            ownID: outcome.id, view: view, file: setup.configuration,
-            peersNeedingRestart: peersToRestart, hasService: !files.service.raftdArguments.isEmpty,
-            replacesCleanup: oldCleanup != nil && oldCleanup != files.service.options.cleanup,
-            displacedPeers: addressUpdate.displacedPeers)
-        let rollout = RolloutInstructions(
-            name: installation.paths.name, plan: rolloutPlan,
-            isCheckWaived: arguments.has(.untriedCheck),
-            hasCheck: files.service.options.check != nil, isServiceNew: isServiceNew,
-            revertingArguments: setup.files.argumentsToRevert(to: running),
-            takesOverServer: running.service.kind == .address
-                && !files.service.options.units.isEmpty)
-
-        // Print what has changed, and what is left to do.
-        let hasStepsLeft = outcome.needsRestart || rolloutPlan.hasStepsLeft
-        let unchanged =
-            hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
-        let differences = outcome.isChanged ? outcome.differences : [unchanged]
-        let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
-        let notes = addressUpdate.notes(cluster: installation.paths.name)
-        var lines = (differences + healthCheckLines + warnings + notes).map(\.printable)
-        if isDryRun { lines += plan.dryRunLines(installation.paths) }
-        lines += remainingWorkLines(after: outcome, rollout)
+        try SetupExecutor(installation: installation, context: self).run(update.plan)
+        let rollout = update.instructions(in: view)
+        var lines = update.summaryLines(for: rollout.plan, isDryRun: isDryRun)
+        lines += remainingWorkLines(after: update.outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }
-        return try printSetupResult(outcome, lines)
-    }
-
-    /// Returns `view`, or asks again without a key if no other peer has answered.
-    ///
-    /// The peers ignore the signed requests of a machine that has missed the rotation of the key.
-    private func viewDespiteOtherKeys(
-        _ view: ClusterView, of file: ClusterConfiguration, ownID: NodeID
-    ) throws -> ClusterView {
-        guard file.keyFile != nil, view.reports.allSatisfy({ $0.id == ownID }) else { return view }
-        return try ClusterClient(file).fetchClusterView(until: .now + .milliseconds(500))
-    }
-
-    /// Returns a copy of the files with the options of `raftctl update` applied, without writing
-    /// anything.
-    private func filesWithOptionsApplied(
-        to old: SharedClusterFiles, _ moves: [MachineMove], _ installedState: InstalledClusterState
-    )
-        throws -> SharedClusterFiles
-    {
-        var files = old
-        var editor = ClusterFileEditor(old.clusterFileText)
-        editor.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
-        files.clusterFileText =
-            try editor.editedText(applying: arguments, installedState.record, moves: moves)
-            ?? old.clusterFileText
-        files.service = try old.service.applying(arguments)
-        return files
+        return try printSetupResult(update.outcome, lines)
     }
 
     /// Returns the lines that tell the operator what to do after an update, including warnings
@@ -304,111 +158,9 @@ extension CommandContext {
     }
 }
 
-extension ValidatedSetup {
-    /// Throws if the list of peers has changed, and the new peers can never become the cluster's
-    /// members.
-    fileprivate func checkMembershipChange(
-        from oldConfiguration: ClusterConfiguration, _ installedState: InstalledClusterState
-    ) throws {
-        if configuration.peers != oldConfiguration.peers,
-            let problem = configuration.file.validationError(against: installedState.record)
-        {
-            throw CommandError(problem)
-        }
-    }
-
-    /// Throws if another systemd drop-in would make the peer run a different service than the one
-    /// in this setup.
-    fileprivate func checkServiceIsNotOverridden(on facts: MachineFacts) throws {
-        if let path = facts.overridingDropIn,
-            try ServiceDefinition(execStart).resolvingUnitAliases != service
-        {
-            throw CommandError(
-                "\(path) overrides the service; rename it to 10-local.conf, and run this again")
-        }
-    }
-
-    /// Returns the peers for which a reload is not enough to apply this setup.
-    ///
-    /// `outcome` decides for this machine's peer. The other peers are judged by their reports in
-    /// `view`.
-    fileprivate func peersToRestart(
-        replacing oldConfiguration: ClusterConfiguration, isServiceNew: Bool,
-        _ outcome: SetupOutcome, _ view: ClusterView
-    ) -> [NodeID] {
-        configuration.peers.filter { peer in
-            guard peer.id != outcome.id else { return outcome.needsRestart }
-            let report = view.report(of: peer.id)
-            let willBeWitness = peer.priority == 0
-            let isWitnessNow = report?.priority == 0
-            let getsNewService =
-                !willBeWitness
-                && RolloutPlan.needsService(
-                    files.service.digest, report, isServiceNew: isServiceNew,
-                    isRepeated: !outcome.isChanged)
-            let changesWitnessRole = willBeWitness != isWitnessNow
-            let awaitsRestart = report?.restartKeys != nil
-            let changesAddress = oldConfiguration.peer(peer.id)?.address != peer.address
-            return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
-        }.map(\.id)
-    }
-}
-
-extension Installation {
-    /// Throws if the update moves this machine's peer to a port that the peer cannot use.
-    ///
-    /// `validateSetup(_:)` assumes that a busy port belongs to the running peer, so a new port
-    /// needs its own check. `earlierOutcome` describes the peer before this update.
-    fileprivate func checkNewPort(
-        in configuration: ClusterConfiguration, replacing oldConfiguration: ClusterConfiguration,
-        _ earlierOutcome: SetupOutcome
-    ) throws {
-        if let port = configuration.peer(earlierOutcome.id)?.address.port,
-            let oldPort = oldConfiguration.peer(earlierOutcome.id)?.address.port,
-            port != oldPort, !earlierOutcome.restartKeys.contains("peers")
-        {
-            try checkPortIsUsable(port)
-        }
-    }
-
-    /// Throws if the peer could not bind the UDP port, because the port is in use or requires root
-    /// privileges.
-    fileprivate func checkPortIsUsable(_ port: UInt16) throws {
-        do throws(SystemError) {
-            _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
-        } catch {
-            guard error.number == .addressInUse else { throw error }
-            throw CommandError("\(error); choose another port with --port")
-        }
-        let setting = try readText(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
-        let firstUnprivilegedPort = UInt16(setting.dropLast()) ?? 1_024
-        let capabilities = try unitProperty("CapabilityBoundingSet").split(separator: " ")
-        guard port < firstUnprivilegedPort, !capabilities.contains("cap_net_bind_service") else {
-            return
-        }
-        throw CommandError(
-            "the peer may not use a port below \(firstUnprivilegedPort)", status: .badConfiguration)
-    }
-}
-
-extension PeerAddress {
-    /// The host's IP addresses, normalized for testing whether two hosts are the same machine.
-    ///
-    /// Every local address is replaced by the empty string, so that they all compare as equal. This
-    /// matters because the machine's own host name may resolve to 127.0.1.1 rather than to its
-    /// network address.
-    fileprivate var comparableAddresses: Set<String> {
-        let own = (try? SocketAddress.ownAddresses()) ?? []
-        return Set(
-            ((try? resolve(host: host, port: port)) ?? []).map {
-                $0.isLocal(among: own) ? "" : $0.hostText
-            })
-    }
-}
-
 extension ParsedArguments {
     /// The options of `update` that change settings other than the machines, quoted for a shell.
-    fileprivate var changedSettings: [String] {
+    var changedSettings: [String] {
         let flags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
         let command = trailingArguments.map { ["--"] + $0 } ?? []
         return (reconstructedArguments(for: flags) + command).map(\.quotedForPasting)

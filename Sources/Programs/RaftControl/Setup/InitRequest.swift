@@ -126,10 +126,9 @@ struct InitRequest {
 
     /// Returns the shell commands that the operator runs after `init`, to invite the other machines
     /// and wait for the cluster.
-    func nextCommands(ownID own: NodeID) -> [String] {
-        let others = machines.indices.filter { $0 != Int(own.number) - 1 }.map { machines[$0].host }
-        return others.map { "raftctl invite \(name) | ssh \($0.shellQuoted) raftctl join" }
-            + ["raftctl --cluster \(name) wait --ready"]
+    func nextCommands(ownID own: NodeID) -> [RolloutCommand] {
+        file.peers.filter { $0.id != own }.map { .invite($0.address.host, to: name) }
+            + [.raftctl("wait --ready", for: name)]
     }
 }
 

@@ -75,7 +75,7 @@ struct RolloutInstructions {
     }
 
     private func chain(_ steps: [RolloutPlan.Step]) -> String {
-        steps.map(command).joined(separator: " && ")
+        steps.map { command(for: $0).line }.joined(separator: " && ")
     }
 
     /// The line that leaves no machine drained, if the steps drain any.
@@ -84,12 +84,12 @@ struct RolloutInstructions {
     private var undrainLine: [String] {
         guard !drainedPeers.isEmpty else { return [] }
         // Under `set -e`, a machine that is down must not keep the next one drained.
-        let undrains = drainedPeers.map { "\(command(for: .undrain($0))) >/dev/null" }
+        let undrains = drainedPeers.map { "\(command(for: .undrain($0)).line) >/dev/null" }
         return ["(earlier=$?; \(undrains.joined(separator: " || true; ")); exit $earlier)"]
     }
 
     /// The step that keeps a check that the leader refuses from reaching a silent machine.
-    private var checkTrial: [RolloutPlan.Step] {
+    var checkTrial: [RolloutPlan.Step] {
         guard hasCheck, !isCheckWaived, let leader = plan.leader, leader != plan.ownID,
             plan.file.peer(leader) != nil
         else { return [] }
@@ -130,32 +130,31 @@ struct RolloutInstructions {
         return ["To go back, run this and the commands that it prints: \(command)"]
     }
 
-    private func command(for step: RolloutPlan.Step) -> String {
-        let raftctl = "raftctl --cluster \(name)"
-        let join = isCheckWaived ? "raftctl join --untried-check" : "raftctl join"
-        return switch step {
-        case .invite(let id): "raftctl invite \(name) | \(commandLine(on: id, running: join))"
-        case .waitForMembers: "\(raftctl) members --wait"
+    func command(for step: RolloutPlan.Step) -> RolloutCommand {
+        switch step {
+        case .invite(let id):
+            .invite(remoteHost(of: id), to: name, flags: isCheckWaived ? [.untriedCheck] : [])
+        case .waitForMembers: .raftctl("members --wait", for: name)
         case .recover(let gone):
-            "\(raftctl) recover --gone \(gone.map(host).joined(separator: ","))"
-        case .restart(let id): commandLine(on: id, running: "systemctl restart raftd@\(name)")
-        case .drain(let id): "\(raftctl) drain \(host(of: id))"
-        case .undrain(let id): "\(raftctl) undrain \(host(of: id))"
-        case .transfer(let id): "\(raftctl) transfer --to \(host(of: id))"
-        case .waitForLeader: "\(raftctl) wait"
-        case .waitUntilReady: "\(raftctl) wait --ready"
-        case .leave(let id): commandLine(on: id, running: "raftctl leave \(name)")
+            .raftctl("recover --gone \(gone.map(host).joined(separator: ","))", for: name)
+        case .restart(let id):
+            RolloutCommand(host: remoteHost(of: id), text: "systemctl restart raftd@\(name)")
+        case .drain(let id): .raftctl("drain \(host(of: id))", for: name)
+        case .undrain(let id): .raftctl("undrain \(host(of: id))", for: name)
+        case .transfer(let id): .raftctl("transfer --to \(host(of: id))", for: name)
+        case .waitForLeader: .raftctl("wait", for: name)
+        case .waitUntilReady: .raftctl("wait --ready", for: name)
+        case .leave(let id): RolloutCommand(host: remoteHost(of: id), text: "raftctl leave \(name)")
         }
     }
 
-    /// Returns a shell command that runs `command` on a peer's machine, using `ssh` unless that is
-    /// this machine.
-    private func commandLine(on id: NodeID, running command: String) -> String {
-        id == plan.ownID ? command : "ssh \(host(of: id)) \(command)"
-    }
+    /// Returns a peer's host, or `nil` if it is this machine.
+    func remoteHost(of id: NodeID) -> String? { id == plan.ownID ? nil : plainHost(of: id) }
 
     /// Returns a peer's host, quoted for a shell.
-    private func host(of id: NodeID) -> String {
-        (plan.file.peer(id)?.address ?? plan.view.address(of: id))?.host.shellQuoted ?? "\(id)"
+    private func host(of id: NodeID) -> String { plainHost(of: id).shellQuoted }
+
+    private func plainHost(of id: NodeID) -> String {
+        (plan.file.peer(id)?.address ?? plan.view.address(of: id))?.host ?? "\(id)"
     }
 }
