@@ -38,6 +38,7 @@ provide() {
     node) need node nodejs ;;
     prometheus) need promtool prometheus ;;
     ruff) install_ruff ;;
+    ssh) install_ssh ;;
     nc) need nc netcat-openbsd ;;
     busybox | gcc | haproxy | keepalived | lintian | shellcheck | spin | strace) need "$1" "$1" ;;
     *) fail ".ci/steps needs the tool $1, which .ci/tools.sh does not know" ;;
@@ -65,6 +66,16 @@ install_ruff() {
     if has ruff || [[ -x .build/ruff/bin/ruff ]]; then return; fi
     need pip python3-pip
     pip install --quiet --disable-pip-version-check --target .build/ruff ruff==0.17.8
+}
+
+# The tests start sshd on machines of their own. Debian's units do not start it here while this file exists.
+install_ssh() {
+    if ! has sshd && can_install; then
+        mkdir -p /etc/ssh
+        touch /etc/ssh/sshd_not_to_be_run
+    fi
+    need sshd openssh-server --no-install-recommends
+    need sudo sudo
 }
 
 # Fetches packages that the tests install on machines of their own, so that no server starts here.
