@@ -147,7 +147,7 @@ def set_up_redis(site):
         host.write("/usr/local/bin/redis-primary", site.manual.block(STALE, "", "#!/bin/sh"), 0o755)
         append(host, "/etc/redis/redis.conf", site.manual.block(STALE, "", "appendonly"))
         site.type(host, STALE, "requirepass")
-    site.set_up("\n".join(site.manual.commands(STALE, "raftctl init")))
+    site.create_cluster(STALE)
     site.writer = Writer()
     replicate(site)
     for host in site.hosts:

@@ -62,9 +62,6 @@ class Everyday(Start):
             return done.returncode == 0 and f"raftctl {name}" not in done.stdout
         wait(passes, f"raftctl {name} resolves the finding", 60)
 
-    def invite(self, cluster):
-        self.type_line(self.hosts[0], f"for m in db2 db3; do raftctl invite {cluster} | ssh $m raftctl join; done")
-
 
 def create_the_cluster(site):
     site.install(1, 2, 3)
@@ -72,9 +69,7 @@ def create_the_cluster(site):
     site.manual = Manual(
         lambda page, title: page == "RunOnce.md" or title in (RESTART, FLOATING, DROP_INS, CERTBOT, WITNESS))
     site.client = Client(ADDRESS)
-    site.type(site.hosts[0], CREATE, "init")
-    site.watch.hosts.append(site.hosts[0])
-    site.type(site.hosts[0], CREATE, "invite")
+    site.set_up(CREATE)
     leader = site.lead_on("db1")
     site.shows(leader, FLOATING, "ip ")
     gate = site.manual.block(DROP_INS, "ini", "[Unit]")
@@ -154,7 +149,6 @@ def add_a_cluster_with_a_witness(site):
     for host in site.hosts[:2]:
         host.write("/usr/local/bin/scheduler", "#!/bin/sh\nexec sleep 1000\n", 0o755)
     site.type(first, WITNESS)
-    site.invite("jobs")
     site.prints(first, "raftctl state --all", "witness")
 
 
@@ -178,9 +172,20 @@ def follow_advice_with_two_clusters(site):
     site.is_resolved(observer, "rehearse")
 
 
+def change_and_remove_a_cluster_with_the_printed_commands(site):
+    """Follows the text of "Work without ssh"."""
+    first = site.hosts[0]
+    site.run_printed_commands(first.type("raftctl update jobs --election-timeout 1s"))
+    check(all("[1000, 2000]" in host.read("/etc/raft/jobs.json") for host in site.hosts), "all have the timing")
+    site.run_printed_commands(first.type("raftctl update jobs db1"))
+    for host in reversed(site.hosts):
+        host.type("raftctl leave jobs --undo && test ! -e /etc/raft/jobs.json")
+
+
 STEPS = [create_the_cluster, let_another_machine_take_over, remove_the_health_check, restart_on_a_follower,
          restore_a_lost_gate, work_on_the_unit, run_certbot_on_the_leader_only, try_a_version_on_a_follower,
-         crash_in_a_loop, add_a_cluster_with_a_witness, follow_advice_with_two_clusters]
+         crash_in_a_loop, add_a_cluster_with_a_witness, follow_advice_with_two_clusters,
+         change_and_remove_a_cluster_with_the_printed_commands]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Everyday, STEPS))

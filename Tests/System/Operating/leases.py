@@ -105,7 +105,7 @@ def a_lease_from_before_the_setup_is_learned(site):
 
 def leases_are_stored_beside_a_second_cluster(site):
     """The second cluster stays, so that the later steps also load the leases beside it."""
-    site.set_up("raftctl init jobs db1 db2 db3 --port 7002")
+    site.hosts[0].type("raftctl init jobs db1 db2 db3 --port 7002 --everywhere")
     request_lease(site, "tablet")
 
 
@@ -148,7 +148,9 @@ def a_hung_dnsmasq_is_replaced_with_150_more_leases(site):
 def a_plain_dnsmasq_keeps_the_leases(site):
     first = site.hosts[0]
     first.type("raftctl --cluster dhcp wait --ready")
-    site.run_printed_commands(first.type("raftctl update dhcp db1"))
+    first.type("raftctl update dhcp db1 --everywhere")
+    for host in site.others(first):
+        host.type("raftctl leave dhcp --undo")
     knows_all_leases(site)
     # With this typo, `leave` fails only after it has removed the cluster.
     first.write("/etc/dnsmasq.conf", DHCP_RANGE + "no-such-option\n")

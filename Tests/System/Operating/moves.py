@@ -15,10 +15,12 @@ import sys
 import time
 
 from hosts import Host, Manual, call, read, run_steps
+from ssh import provide_ssh
 from start import ADDRESS, Start, has_address
 from systemd import check, wait
 
 MOVE = "Change a name or an address"
+CLEAR = "Clear a former member"
 NAMES = ["db1", "db2", "db3"]
 
 # The file in /run shows whether the service has started since the boot. A clone's journal has the original's starts.
@@ -73,7 +75,7 @@ class Moves(Start):
     def __init__(self, place, package):
         super().__init__(place, package)
         self.watch.pause = 0.02
-        self.manual = Manual(lambda _, title: title == MOVE)
+        self.manual = Manual(lambda _, title: title in (MOVE, CLEAR))
         self.dnsmasq, self.founders_image = None, None
         self.hosts = [DNSHost(place, number) for number in (1, 2, 3)]
         self.first, self.second, self.third = self.hosts
@@ -206,6 +208,7 @@ def create_a_cluster_of_one(site):
         host.begin("dpkg -i raft.deb")
     for host in site.hosts:
         host.result("dpkg")
+    provide_ssh(site.hosts)
     site.serve_names()
     site.first.type(f"raftctl init web db1 --unit app --floating-ip {ADDRESS}/24 --election-timeout 700ms")
     site.watch.hosts.append(site.first)
@@ -320,8 +323,8 @@ def rename_a_machine(site):
     check(not site.first.lookup("db3"), "the old name is gone")
     [command] = site.manual.commands(MOVE)
     said = refuses(site.first, "raftctl update web db1 db2 web3")
-    check(command in said, said)
-    site.run_printed_commands(site.type(site.first, MOVE))
+    check(command.removesuffix(" --everywhere") in said, said)
+    site.type(site.first, MOVE)
     site.is_intact(["db1", "db2", "web3"])
     check(identity(site.third) == before, "web3 keeps the data directory of db3")
     check(site.term() >= term > 0, f"the term was {term}, and has not fallen")
@@ -404,6 +407,8 @@ def refuse_a_move_to_a_clone(site):
     for host in (clone, site.first):
         said = refuses(host, f"raftctl update web --move web3={clone.address}")
         check("clone" in said and "raftctl leave web" in said, said)
+    site.type(clone, CLEAR)
+    check(not clone.type("find /etc/raft -name '*web*'").strip(), "the clone has no files of the cluster")
     never_ran_the_service(clone)
     site.is_intact(["db1", site.second.address, "web3"])
     clone.cut_power()

@@ -4,11 +4,11 @@ A power cut ends all processes, but does not lose the page cache.
 """
 
 import os
-import re
 
 from hosts import Host, Manual, call
+from ssh import provide_ssh
 from start import Start, has_address
-from systemd import check, wait
+from systemd import wait
 
 
 class Site(Start):
@@ -34,17 +34,11 @@ class Site(Start):
             host.begin("dpkg -i *.deb")
         for host in self.hosts:
             host.result("dpkg")
+        provide_ssh(self.hosts)
 
     def create_cluster(self, section):
-        """Types the section's `init` on db1, and the commands that it prints."""
-        self.set_up("\n".join(self.manual.commands(section)))
-
-    def set_up(self, init):
-        said = self.hosts[0].type(init)
-        lines = re.findall(r"^  (\S.*)$", said.partition("Next, ")[2], re.MULTILINE)
-        check(lines, f"init prints no commands: {said}")
-        for line in lines:
-            self.type_line(self.hosts[0], line)
+        """Types the section's `init` on db1."""
+        self.hosts[0].type("\n".join(self.manual.commands(section, "raftctl init")))
 
     def cut_power(self, *hosts):
         # All cables go first, or the last machines could fail over in the meantime.

@@ -11,15 +11,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Kit"))
 import samples
 
 # A new block is tested as soon as it has one of these words.
-RISKY = re.compile(r"(?<![\w-])(keepalived|rm|mv|sed -i|reboot|kubectl scale|(stop|restart|reload|--now) raftd"
+RISKY = re.compile(r"(?<![\w-])(rm|mv|sed -i|reboot|kubectl scale|(stop|restart|reload|--now) raftd"
                    r"|leave|drain|undrain|pause|recover|vouch|import store|--without)\b")
 
-# These sections delete only an invitation and old metrics, which must happen after a failure too, or a line of the
-# demo's cluster.json, which git can restore.
-HARMLESS = ("Invite with sudo", "Use node_exporter instead of the server", "Skip the timeout")
+# These sections delete only old metrics, which must happen after a failure too, or a line of the demo's cluster.json,
+# which git can restore.
+HARMLESS = ("Use node_exporter instead of the server", "Skip the timeout")
 
-SWITCH = "Replace keepalived in front of HAProxy"
-WAY_BACK = "Go back to keepalived"
 RESCUE = "Rescue the store from a surviving peer"
 
 
@@ -47,14 +45,14 @@ def sections(page):
 
 @functools.cache
 def printed_blocks():
-    """Returns the risky blocks as the pages print them, except those that keepalived_steps.py reads."""
+    """Returns the risky blocks as the pages print them, except those in which raftctl takes all steps itself."""
     found = []
     for page in [samples.MANUAL.parents[1] / "README.md", *sorted(samples.MANUAL.glob("*.md"))]:
         texts = sections(page)
         found += [Block(section, text, texts[section], next(iter(texts.values())))
                   for section, language, text in samples.blocks(page)
                   if language in ("sh", "") and RISKY.search(text) and not text.startswith("#!")
-                  and section not in (*HARMLESS, SWITCH, WAY_BACK)]
+                  and section not in HARMLESS and "--everywhere" not in text]
     return found
 
 

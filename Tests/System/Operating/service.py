@@ -24,7 +24,6 @@ import samples
 from cluster import IDS, Cluster, check, wait
 
 HOOK = "Run something on every change of leader"
-TWO_CLUSTERS = "What changes with two clusters"
 
 # A test breaks the service, its health check or its cleanup by creating a file in the cluster's directory.
 SCHEDULER = "#!/bin/sh\nwhile [ ! -e crashing ]; do sleep 0.1; done\nexit 1\n"
@@ -123,7 +122,7 @@ def needs_a_name_with_two_clusters(web):
     for name, port, preferred, path in (("web", 7001, 1, Path(web.path("cluster.json"))), ("jobs", 7002, 2, jobs)):
         peers = [{"id": id, "address": f"db{id}:{port}", "priority": 2 if id == preferred else 1} for id in IDS]
         path.write_text(json.dumps({"cluster": name, **web.settings, "peers": peers}), encoding="utf-8")
-    web.expect("SeveralServices.md", TWO_CLUSTERS)
+    web.prints("raftctl state", "choose a cluster with --cluster jobs or --cluster web or --all")
     web.prints("raftctl state --cluster web", "web runs on db1")
     web.prints("raftctl check --all", "the priorities let 2 of 2 services pile up")
     check(web.run("raftctl metrics --here 2>/dev/null") == "", "there are no metrics without --all")

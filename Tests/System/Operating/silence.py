@@ -58,9 +58,7 @@ def is_reported_silent(host, cluster):
 
 
 def create(site, cluster, options):
-    first = site.hosts[0]
-    first.type(f"raftctl init {cluster} db1 db2 db3 {options}")
-    site.type_line(first, f"for m in db2 db3; do raftctl invite {cluster} | ssh $m raftctl join; done")
+    site.run_printed_commands(site.hosts[0].type(f"raftctl init {cluster} db1 db2 db3 {options}"))
 
 
 def create_the_cluster(site):

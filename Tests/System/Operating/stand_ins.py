@@ -1,7 +1,7 @@
 """Three machines in a temporary directory, whose programs are stand-ins, and a shell on db1 to paste blocks into.
 
 Each machine is a folder, whose files are its whole state. stand_in.sh changes them as the real programs would change
-a machine. For example, keepalived starts at db2's next boot if `db2/units/keepalived.enabled` exists.
+a machine. For example, nginx starts at db2's next boot if `db2/units/nginx.enabled` exists.
 """
 
 import atexit
@@ -14,10 +14,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 MACHINES = ("db1", "db2", "db3")
-PROGRAMS = ("cp", "dpkg", "find", "kubectl", "leases", "ls", "migrate", "mkdir", "mv", "pidof", "raftctl", "raftd",
-            "reboot", "rm", "sed", "sleep", "ssh", "systemctl", "systemd-run")
-REAL_PROGRAMS = ("cat", "cp", "find", "ls", "mkdir", "mv", "rm", "sed", "sleep")
-HARMLESS_PROGRAMS = ("grep", "sh")
+PROGRAMS = ("cp", "dpkg", "kubectl", "leases", "migrate", "mkdir", "mv", "raftctl", "raftd", "reboot", "rm", "sed",
+            "sleep", "ssh", "systemctl", "systemd-run")
+REAL_PROGRAMS = ("cat", "cp", "mkdir", "mv", "rm", "sed", "sleep")
 BASH = shutil.which("bash")
 
 # The reader's shell. It prints no status if the block closes it, or leaves `set -e` for the final `false`.
@@ -67,8 +66,7 @@ def programs():
         Path(directory.name, folder).mkdir()
         for name in names:
             Path(directory.name, folder, name).symlink_to(stand_in if folder == "bin" else shutil.which(name))
-    for name in HARMLESS_PROGRAMS:
-        Path(directory.name, "bin", name).symlink_to(shutil.which(name))
+    Path(directory.name, "bin", "sh").symlink_to(shutil.which("sh"))
     return Path(directory.name)
 
 
@@ -100,11 +98,11 @@ class Machines:
                 path.write_text(text, encoding="utf-8")
 
     def state(self):
-        """Returns all files of the machines. It does not matter in which subfolder data was set aside."""
-        return {re.sub(r"(?<=\.undone/)\w+/", "", str(path.relative_to(self.root))): path.read_text(encoding="utf-8")
+        """Returns all files of the machines."""
+        return {str(path.relative_to(self.root)): path.read_text(encoding="utf-8")
                 for name in MACHINES for path in (self.root / name).rglob("*") if path.is_file()}
 
-    def paste(self, block, failing="", machine="db1", reading=AT_ONCE, is_late=False):
+    def paste(self, block, failing="", reading=AT_ONCE, is_late=False):
         """Runs a block in which the call `failing` fails, after its effect if it `is_late`.
 
         Absolute paths lead into the machine's folder.
@@ -115,7 +113,7 @@ class Machines:
                        "FAILING_LATE" if is_late else "FAILING": failing}
         # A peer that the block leaves running keeps the output open, until the timeout fails the test.
         done = subprocess.run([BASH, "-c", SESSION.replace("READ_THE_BLOCK", reading)],
-                              input=re.sub(r"(?<=[ <>])/(?!dev/null)", "./", block), cwd=self.root / machine,
+                              input=re.sub(r"(?<=[ <>])/(?!dev/null)", "./", block), cwd=self.root / "db1",
                               env=environment, capture_output=True, text=True, check=False, timeout=60)
         return Outcome(calls.read_text(encoding="utf-8").splitlines(), done.stdout, done.stderr)
 

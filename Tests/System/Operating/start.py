@@ -21,6 +21,7 @@ import threading
 import time
 
 from hosts import Host, Manual, call, read, run_steps
+from ssh import provide_ssh
 from systemd import check, wait
 
 ADDRESS = "10.0.1.99"
@@ -131,6 +132,7 @@ class Start:
             printed = "".join(host.result(line) for host in hosts)
         self.manual.compare_output(PACKAGE, printed)
         check(all(map(runs_nginx, hosts)), "Debian has started nginx")
+        provide_ssh(hosts)
         self.hosts = sorted(self.hosts + hosts, key=lambda host: host.number)
 
     def host(self, name):
@@ -142,9 +144,7 @@ class Start:
         return printed
 
     def type_line(self, host, line):
-        """Types a line; the test takes the part of ssh."""
-        if loop := re.fullmatch(r"for m in (.*); do (.*); done", line):
-            return "".join(self.type_line(host, loop[2].replace("$m", name)) for name in loop[1].split())
+        """Types a line. The test takes the part of an ssh in it, so that it watches a machine once that has joined."""
         if "ssh " in line and " && " in line:
             return "".join(self.type_line(host, part) for part in line.split(" && "))
         if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (?:-n )?(\S+) (.*)", line)):
@@ -162,9 +162,11 @@ class Start:
         """Repeats a command that changes nothing until it prints these words, whatever its exit status."""
         wait(lambda: words in host.enter("sh", "-c", line).stdout, f"{line} prints {words!r}", 30)
 
-    def roll_out(self, section, holding="raftctl update"):
-        """Runs a block with `update` or `init` on db1, and then the commands that it prints. Returns their output."""
-        return self.run_printed_commands(self.type(self.hosts[0], section, holding))
+    def set_up(self, section, holding="--everywhere"):
+        """Types a block on db1 after which all machines are members, and watches them from then on."""
+        said = self.type(self.hosts[0], section, holding)
+        self.watch.hosts = list(self.hosts)
+        return said
 
     def run_printed_commands(self, said):
         """Runs the commands that `update` or `init` has printed on the first machine, and returns their output."""
@@ -239,16 +241,12 @@ def init_advises_how_to_begin_without_the_server(start):
     host.type("raftctl leave early --undo")
 
 
-def three_commands(start):
+def one_command(start):
     start.client = Client(ADDRESS)
     start.watch.exclusive = (has_address,)
-    start.watch.hosts.append(start.hosts[0])
+    start.watch.hosts = list(start.hosts)
     processes = list(map(nginx_processes, start.hosts))
-    said = "".join(start.type(start.hosts[0], CREATE, command) for command in ("init", "invite", "wait"))
-    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to invite: db3.",
-                  "during a stall of 2.0 s"):
-        check(words in said, f"{words}: {said}")
-    check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
+    said = start.type(start.hosts[0], CREATE)
     start.settles()
     check(list(map(nginx_processes, start.hosts)) == processes, "nginx keeps its processes on every machine")
     key = start.hosts[0].read("/etc/raft/web.key").strip()
@@ -323,9 +321,18 @@ def deploy_while_only_the_address_moves(start):
 
 
 def let_the_cluster_run_the_unit(start):
-    said = start.type(start.hosts[0], MOVE_THE_UNIT)
+    start.type(start.hosts[0], MOVE_THE_UNIT)
+    serves_with_the_unit(start)
+
+
+def let_it_run_the_unit_with_the_printed_commands(start):
+    said = start.hosts[0].type("raftctl update web --unit nginx")
     check(WAY_BACK in said and "--without unit" not in said, said)
     start.run_printed_commands(said)
+    serves_with_the_unit(start)
+
+
+def serves_with_the_unit(start):
     start.watch.exclusive = (runs_nginx, has_address)
     start.settles()
     wait(lambda: "\nnginx runs on db" in start.hosts[1].enter("raftctl", "state").stdout, "state names the unit")
@@ -466,7 +473,7 @@ def replace_a_machine(start):
     start.install(3)
     said = start.host("db3").type("raftctl init web db1 db2 db3 --unit nginx --force", status=1)
     check(re.search("runs at db[12]:7001 already", said), said)
-    start.type(start.host("db2"), "Replace a machine")
+    start.set_up("Replace a machine")
     start.settles()
     return f"in {start.watch.looks} looks, neither nginx nor the address was on two machines"
 
@@ -482,9 +489,9 @@ def start_over(start):
     start.manual.compare_output(RESCUE, first.type("\n".join(start.manual.commands(RESCUE))))
     for host in start.hosts:
         start.type(host, START_OVER, "leave")
-    start.roll_out(START_OVER, "raftctl init")
+    start.type(first, START_OVER, "init")
     start.type(first, START_OVER, "import")
-    start.roll_out(START_OVER)
+    start.type(first, START_OVER, "update")
     check(start.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the new cluster has the store")
 
 
@@ -498,10 +505,10 @@ def remove_the_package(start):
     host.type("systemctl is-active nginx && systemctl is-enabled nginx")
 
 
-STEPS = [install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, three_commands,
+STEPS = [install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, one_command,
          the_address_leaves_a_stopped_nginx, a_paused_outage_is_reported_as_the_client_sees_it, rehearse,
          deploy_while_only_the_address_moves, let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
-         let_the_cluster_run_the_unit, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
+         let_it_run_the_unit_with_the_printed_commands, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
          upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]
 

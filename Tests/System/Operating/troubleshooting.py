@@ -35,11 +35,11 @@ class Troubleshooting(Start):
         self.watch.pause = 0.05
 
     def create(self, name, options):
-        """Creates a cluster on all machines."""
-        first, *others = self.hosts
-        first.type(f"raftctl init {name} db1 db2 db3 {QUICKLY} {options}")
-        for host in others:
-            self.type_line(first, f"raftctl invite {name} | ssh {host.name} raftctl join")
+        """Creates a cluster on all machines, with the commands that `init` prints."""
+        first = self.hosts[0]
+        said = self.run_printed_commands(first.type(f"raftctl init {name} db1 db2 db3 {QUICKLY} {options}"))
+        check("Still to invite: db3." in said, said)
+        check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
         first.type(f"raftctl --cluster {name} wait --ready")
 
     def lead_on(self, name):
@@ -49,14 +49,10 @@ class Troubleshooting(Start):
         check(self.settles() is host, f"{name} leads")
         return host
 
-    def shows(self, host, section, holding="", *, lines=None, sample=""):
-        """Runs commands until they print a section's sample, because a situation takes a moment to develop.
-
-        The commands are `lines`, or else the section's block that contains `holding`. If the section has several
-        samples, `sample` is a part of the wanted one.
-        """
-        lines = lines or self.manual.commands(section, holding)
-        wanted, deadline = self.manual.block(section, "text", sample), time.monotonic() + 30
+    def shows(self, host, section):
+        """Runs commands until they print a section's sample, because a situation takes a moment to develop."""
+        lines = self.manual.commands(section)
+        wanted, deadline = self.manual.block(section, "text"), time.monotonic() + 30
         while True:
             # A terminal would wrap long lines. Many of the commands exit with 1 in these situations.
             printed = "".join(host.enter("sh", "-c", line).stdout for line in lines)
@@ -65,7 +61,7 @@ class Troubleshooting(Start):
             time.sleep(0.2)
         if os.environ.get("SHOW"):
             print(f"--- {section}, on {host.name}:\n{printed}")
-        self.manual.compare(section, printed, sample)
+        self.manual.compare(section, printed)
 
     def journal_has(self, host, phrase):
         """Waits until the manual's command for the details of an outage prints a phrase."""
@@ -137,7 +133,7 @@ def the_leader_is_cut_off(test):
     leader, follower = test.settles(), test.follower()
     call("ip", "link", "set", leader.port, "nomaster")
     test.journal_has(leader, "(lease not renewed)")
-    test.shows(leader, "There is no leader")
+    test.prints(leader, "raftctl state", "only 1 of 3 peers answers")
     test.prints(follower, "raftctl state", "check the power, the network and the firewall there")
     call("ip", "link", "set", leader.port, "master", "net")
     leader = test.settles()
@@ -147,14 +143,13 @@ def the_leader_is_cut_off(test):
 
 
 def a_peer_cannot_start(test):
-    section = "A peer is unreachable"
     leader, follower = test.lead_on("db1"), test.host("db3")
     good = follower.read(CONFIG)
     follower.write(CONFIG, good + ",\n")
     follower.type("systemctl restart raftd@web", status=1)
-    test.shows(leader, section, "raftctl state", sample="unreachable")
+    test.prints(leader, "raftctl state", "db3 does not answer (connection refused): start raftd there")
     test.shows(leader, "Read the metrics")
-    test.shows(follower, section, "journalctl", sample="status=78")
+    test.shows(follower, "A peer is unreachable")
     follower.write(CONFIG, good)
     follower.type("systemctl start raftd@web")
 
@@ -162,7 +157,7 @@ def a_peer_cannot_start(test):
 def a_unit_is_masked(test):
     follower = test.follower()
     follower.type("systemctl mask nginx")
-    test.shows(follower, "A machine cannot start the service", lines=["raftctl state"])
+    test.prints(follower, "raftctl state", "cannot start the service (nginx.service is masked)")
     follower.type("systemctl unmask nginx")
     wait(lambda: "cannotStart" not in follower.enter("raftctl", "check", "--json").stdout, "the peer sees the repair")
 
@@ -179,7 +174,7 @@ def a_crash_loop(test):
     for host in test.hosts:
         host.write(BROKEN, "nonsense\n")
     leader.enter("systemctl", "restart", "nginx")
-    test.shows(leader, CRASH_LOOP, "raftctl state", sample="COMMAND")
+    test.shows(leader, CRASH_LOOP)
     test.prints(leader, "journalctl -u nginx.service", "configuration file /etc/nginx/nginx.conf test failed")
     test.journal_has(leader, "hands over the leadership")
     for host in test.hosts:

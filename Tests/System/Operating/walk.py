@@ -16,7 +16,8 @@ import sys
 import time
 
 from hosts import Manual, read, run_steps, samples
-from moves import MOVE
+from moves import CLEAR, MOVE
+from ssh import ACCOUNT, provide_account
 from start import ADDRESS, REHEARSE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
@@ -45,9 +46,8 @@ class Walk(Start):
         self.watch.pause = 0.02
         self.manual = Manual(
             lambda page, title: page in ("Start.md", "Install.md", "Changes.md", "Maintenance.md", "Recovery.md",
-                                         "Security.md") and title not in (*SECTIONS[2:], MOVE))
-        [example] = [text for _, _, text in samples.blocks(README) if text.startswith("raftctl init")]
-        self.init, *self.invitations = example.splitlines()
+                                         "Security.md") and title not in (*SECTIONS[2:], MOVE, CLEAR))
+        [self.init] = [text.strip() for _, _, text in samples.blocks(README) if text.startswith("raftctl init")]
         self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
     @property
@@ -60,8 +60,8 @@ class Walk(Start):
         self.client = Client(address)
 
     def update(self, section, holding=""):
-        """Rolls a change out, and checks that it is complete."""
-        self.roll_out(section, holding)
+        """Types a change, and checks that it is complete."""
+        self.type(self.first, section, holding)
         self.settles()
         findings = self.first.type("raftctl --timeout 30s check --json")
         check("needsRestart" not in findings, findings)
@@ -73,7 +73,7 @@ class Walk(Start):
         action()
         check(self.settles() is leader and nginx_processes(leader) == processes, "nginx keeps its processes")
 
-    def reload_and_invite(self):
+    def send_the_files(self):
         self.undisturbed(lambda: self.type(self.first, "Change the configuration"))
 
     def leader(self):
@@ -133,18 +133,15 @@ def a_wrong_init(walk):
 
 def the_right_init(walk):
     walk.ask(ADDRESS)
-    walk.watch.hosts.append(walk.first)
     # The next step adds the README's check, as the manual's example of a change does.
-    init, _, _ = walk.init.partition(" --check-command")
-    for line in init + QUICKLY, *walk.invitations:
-        walk.type_line(walk.first, line)
+    walk.first.type(re.sub(r" --check-command '.*'", QUICKLY, walk.init))
+    walk.watch.hosts = list(walk.hosts)
     walk.settles()
     walk.first.type("raftctl --timeout 30s put cursor 42")
 
 
 def a_new_check(walk):
     walk.update("Change the service", "--check-command")
-    walk.type(walk.first, "Preview a change")
     check(all("curl -fsS localhost" in walk.type(host, "Show the current options") for host in walk.hosts),
           "all have the check")
 
@@ -162,19 +159,13 @@ def another_timing(walk):
 
 def five_machines(walk):
     walk.install(4, 5)
-
-    def add():
-        said = walk.roll_out("Add machines")
-        check(f"the members are db1, db2, db3, db4 and db5, as in {CONFIG}" in said, said)
-    walk.undisturbed(add)
+    walk.undisturbed(lambda: walk.set_up("Add machines"))
     walk.has_members("db1, db2, db3, db4 and db5")
 
 
 def three_machines(walk):
     walk.lead_on(walk.host("db5"))
-    said = walk.roll_out("Remove machines")
-    check("run: ssh db4 raftctl leave web" in said, said)
-    check("It is not a member, so the other machines need nothing." in said, said)
+    walk.type(walk.first, "Remove machines")
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system", kept=GATE)
@@ -282,9 +273,9 @@ def drain_to_broken_followers(walk):
 def edit_the_file(walk):
     before = walk.first.read(CONFIG)
     walk.first.write(CONFIG, before.replace("{", '{ "logLevel": "debug",', 1))
-    walk.reload_and_invite()
+    walk.send_the_files()
     check(all("debug" in host.read(CONFIG) for host in walk.hosts), "all have the setting")
-    # The next step's invitations carry this to the others.
+    # The next step carries this to the others.
     walk.first.write(CONFIG, before)
 
 
@@ -292,9 +283,28 @@ def rotate_the_key(walk):
     before = walk.keys()
     for step in "keygen", "1!G", "2,$d":
         walk.type(walk.first, "Rotate a key", step)
-        walk.reload_and_invite()
+        walk.send_the_files()
     wait(lambda: len(walk.keys()) == 1 and not walk.keys() & before, "all sign with the new key")
     check(all(len(host.read(KEYS).split()) == 1 for host in walk.hosts), "the old key is gone")
+
+
+def use_sudo(walk):
+    provide_account(walk.hosts)
+    walk.first.write(CONFIG, walk.first.read(CONFIG).replace("{", '{ "_with": "sudo",', 1))
+    [line] = walk.manual.commands("Use sudo")
+    walk.first.write("/tmp/session", f"ssh-add ~/key && {line}\n")
+    walk.first.type(f"runuser -l {ACCOUNT} -c 'ssh-agent sh /tmp/session'")
+    check(all("sudo" in host.read(CONFIG) for host in walk.hosts), "all have the comment")
+
+
+def work_without_ssh(walk):
+    """db3 takes the part of the workstation."""
+    walk.first.write(CONFIG, walk.first.read(CONFIG).replace('"sudo"', '"a workstation"'))
+    walk.first.type("systemctl reload raftd@web")
+    [line] = walk.manual.commands("Work without ssh")
+    for name in "db2", "db3":
+        walk.host("db3").type(f"({line.replace('db2', name)}) </dev/null")
+    check(all("a workstation" in host.read(CONFIG) for host in walk.hosts), "all have the comment")
 
 
 def replace_a_disk(walk):
@@ -321,7 +331,7 @@ def both_are_back(walk):
         host.switch_on()
     for host in walk.hosts[1:]:
         host.boot()
-    walk.roll_out("Bring the lost machines back")
+    walk.type(walk.first, "Bring the lost machines back")
     walk.has_members("db1, db2 and db3")
     check(walk.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the store has survived")
 
@@ -329,16 +339,11 @@ def both_are_back(walk):
 def the_plain_service(walk):
     walk.lead_on(walk.first)
     before = walk.starts().total()
-    section = "Go back to the plain service"
-    walk.roll_out(section)
-    walk.type(walk.first, section, "ssh")
-    [last] = walk.manual.commands(section, "--undo\n")
+    [last] = walk.manual.commands("Go back to the plain service")
     # The recovery could not know whether db4 and db5 had become members again.
     said = walk.first.type(last, status=1)
     check("Check db4 and db5" in said, said)
     said = walk.first.type(f"{last} --force")
-    check("This machine no longer has the cluster web." in said and "10.0.1.98 is gone." in said, said)
-    check("nginx.service is enabled and started." in said, said)
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
     check(walk.starts().total() == before + 1, f"nginx restarts once: {said}")
@@ -430,9 +435,10 @@ def move_and_prefer_a_peer(walk):
 
 STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
          three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
-         deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, replace_a_disk,
-         two_are_down, both_are_back, the_plain_service, write_the_files, the_command_ends_with_a_frozen_peer,
-         switch_keys_off, switch_keys_on_and_upgrade, upgrade_beside_the_old_package, move_and_prefer_a_peer]
+         deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, use_sudo,
+         work_without_ssh, replace_a_disk, two_are_down, both_are_back, the_plain_service, write_the_files,
+         the_command_ends_with_a_frozen_peer, switch_keys_off, switch_keys_on_and_upgrade,
+         upgrade_beside_the_old_package, move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))

@@ -4,8 +4,8 @@ import functools
 import re
 from dataclasses import dataclass
 
-from risky_blocks import Block, printed_blocks
-from stand_ins import Machines, Outcome, is_complete
+from risky_blocks import Block
+from stand_ins import Machines, is_complete
 from starting_points import files_before
 
 
@@ -15,7 +15,6 @@ class Failure:
 
     block: Block
     machines: Machines
-    outcome: Outcome
     call: str
 
 
@@ -48,41 +47,23 @@ def split(text):
     return tuple(steps)
 
 
-def run_the_printed_commands(failure):
-    """Follows the last advice that a program has printed. Without any, the reader continues."""
-    if printed := re.findall(r"^Next: (.*\n)", failure.outcome.output, re.MULTILINE):
-        failure.machines.paste(printed[-1])
-    else:
-        continue_from_the_command(failure)
-
-
 def delete_the_copy_and_repeat(failure):
     failure.machines.paste("rm -rf rescue\n")
     repeat_the_block(failure)
 
 
-def finish_on_that_machine(failure):
-    """Clears the machine of the failed call if it still has the cluster."""
-    remote = re.match(r"ssh (?:-n )?(\S+)", failure.call)
-    machine = remote[1] if remote else "db1"
-    if f"{machine}/etc/raft/web.json" in failure.machines.state():
-        [clearing] = [block for block in printed_blocks() if block.section == "Replace a machine"]
-        failure.machines.paste(clearing.text, machine=machine)
-
-
-# The words of a page, the failed calls that they are for, and what they mean. The first match counts.
+# The words of a page, and what they mean. The first match counts.
 ADVICE = [
-    (r"commands that end \[Replace a machine\]", r"ssh ", finish_on_that_machine),
-    (r"delete the directory `rescue` after each attempt", r"", delete_the_copy_and_repeat),
-    (r"repeat the whole block|repeat th(at|is) step", r"", repeat_the_block),
-    (r"continue from the failed command", r"", continue_from_the_command),
+    (r"delete the directory `rescue` after each attempt", delete_the_copy_and_repeat),
+    (r"repeat the whole block|repeat th(at|is) step", repeat_the_block),
+    (r"continue from the failed command", continue_from_the_command),
 ]
 
 
-def ways_on(block, call):
+def ways_on(block):
     """Returns what the section, or else the page, advises. If neither says anything, every obvious way must be safe."""
     for text in block.advice, block.introduction:
-        for words, calls, way in ADVICE:
-            if re.search(words, " ".join(text.split()), re.IGNORECASE) and re.match(calls, call):
+        for words, way in ADVICE:
+            if re.search(words, " ".join(text.split()), re.IGNORECASE):
                 return [way]
-    return [repeat_the_block, continue_from_the_command, run_the_printed_commands]
+    return [repeat_the_block, continue_from_the_command]
