@@ -64,9 +64,16 @@ static int arrange_descriptors(const struct csystem_launch *launch) {
     return 0;
 }
 
+/// Gives every signal its default action, and unblocks it.
+///
+/// Until `setpgid`, the child also gets the signals for its parent's group, such as the SIGHUP of a
+/// terminal that the parent outlives. They are pending now, and ignoring a signal discards it.
 static void reset_signals(void) {
-    struct sigaction action = {.sa_handler = SIG_DFL};
-    for (int number = 1; number < NSIG; number++) sigaction(number, &action, NULL);
+    struct sigaction ignore = {.sa_handler = SIG_IGN}, usual = {.sa_handler = SIG_DFL};
+    for (int number = 1; number < NSIG; number++) {
+        sigaction(number, &ignore, NULL);
+        sigaction(number, &usual, NULL);
+    }
     sigset_t none;
     sigemptyset(&none);
     pthread_sigmask(SIG_SETMASK, &none, NULL);

@@ -52,6 +52,21 @@ struct ChildProcessTests {
         #expect(try remover.wait() == .status(0))
     }
 
+    @Test("a hang-up that the parent ignores does not kill a child that is just starting")
+    func hangUpDuringStart() async {
+        await #expect(processExitsWith: .success) {
+            try #require(setpgid(0, 0) == 0)
+            TerminationSignals().ignoreHangUp()
+            let terminal = try ChildProcess(
+                .forShellCommand("while kill -HUP -\(ProcessID.current); do :; done"))
+            for _ in 1...200 {
+                var child = try ChildProcess(LaunchConfiguration("true"))
+                #expect(try child.wait() == .status(0))
+            }
+            terminal.send(.kill)
+        }
+    }
+
     @Test("running a program leaks no descriptor")
     func descriptorsOfOwn() async {
         await #expect(processExitsWith: .success) {
