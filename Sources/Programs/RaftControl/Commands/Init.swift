@@ -56,6 +56,10 @@ extension Command {
                 other machines. By default it waits 60s, plus the time that the health check needs
                 and that the unit takes to stop and start.
 
+                With --everywhere, init runs those commands itself; see raftctl help update. It can then
+                be repeated. With --from-keepalived, it also examines and stops keepalived on the
+                other machines, and starts it there again if the takeover fails.
+
                 With the default --election-timeout, the service keeps running if a machine or the
                 network stalls for 2 s, and moves 3 s after a power cut. With 300ms it moves sooner,
                 but even a short stall restarts it.
@@ -87,35 +91,42 @@ extension Command {
                 serves as before. With this option, init finishes even if its terminal hangs up, and
                 succeeds if you repeat it.
                 """,
-            flags: ClusterFileEditor.flags + [.fromKeepalived, .forceInit, .untriedCheck, .dryRun]
+            flags: ClusterFileEditor.flags + [
+                .everywhere, .fromKeepalived, .forceInit, .untriedCheck, .dryRun,
+            ]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             trailingArguments: .init(
                 "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromSetup,
             examples: [
-                "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost'",
+                "raftctl init web db1 db2 db3 --floating-ip 10.0.1.99/24 --check-command 'curl -fsS localhost' --everywhere",
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
                 "raftctl init web db1 db2 db3 --check-command 'curl -fsS localhost' --from-keepalived",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
     ) { context in
-        var initialization = try Initialization(context)
-        return try initialization.run()
+        guard context.arguments.has(.everywhere) else {
+            var initialization = try Initialization(context)
+            return try initialization.run()
+        }
+        try Rollout(context, for: "init").initialize()
+        return .done
     }
 }
 
 /// One run of `raftctl init`, divided into its stages.
-private struct Initialization {
-    private let request: InitRequest
+struct Initialization {
+    let request: InitRequest
     private let interruptions: InterruptionMonitor
     private var executor: SetupExecutor
 
     private var context: CommandContext { executor.context }
     private var installation: Installation { executor.installation }
     private var isFromKeepalived: Bool { context.arguments.has(.fromKeepalived) }
+    private var isEverywhere: Bool { context.arguments.has(.everywhere) }
 
-    init(_ baseContext: CommandContext) throws {
+    init(_ baseContext: CommandContext, within rollout: Rollout? = nil) throws {
         var context = baseContext
         let arguments = context.arguments
         if arguments.has(.fromKeepalived) { context.console.outliveTerminal() }
@@ -126,22 +137,51 @@ private struct Initialization {
             arguments.instanceName(), for: "init", isDryRun: context.isDryRun)
         let keepalived = Keepalived(installation: installation)
         request = try complete ?? InitRequest(arguments, addresses: keepalived.addressesToTake())
-        interruptions = try InterruptionMonitor()
+        interruptions =
+            try rollout?.interruptions
+            ?? InterruptionMonitor(
+                saying:
+                    "\nraftctl: interrupted; init will undo its changes when its current step ends\n"
+            )
         executor = SetupExecutor(
             installation: installation, context: context, interruptionMonitor: interruptions)
     }
 
-    mutating func run() throws -> ExitStatus {
+    func ownID() throws -> NodeID { try installation.ownID(in: request.file, owner: nil) }
+
+    /// Returns whether an earlier `init` has created this very cluster here, and throws if its options
+    /// differ.
+    func isRepeated() throws -> Bool {
+        guard executor.hasCompleted(request) else { return false }
+        let texts = [
+            try installation.readText(of: installation.paths.clusterFile), request.clusterFileText,
+        ]
+        if Set(texts.map { ClusterFileEditor($0).shellArguments }).count > 1,
+            let blocker = installation.installedState.reasonToRefuseInit
+        {
+            throw CommandError(blocker)
+        }
+        return true
+    }
+
+    /// Runs the stages, and calls `clearTheWay` once only the other machines can still be an obstacle.
+    mutating func run(clearTheWay: () throws -> Void = {}) throws -> ExitStatus {
         if let status = try undoUnfinishedInit() { return status }
         if isFromKeepalived {
             try executor.keepalived.confirmCanBeRetired()
-            try executor.rejectLossesOfKeepalived(for: request)
-            if executor.hasCompleted(request) { return try executor.retireKeepalived(for: request) }
+            try executor.keepalived.rejectLosses(for: request.service, context.console)
+            if executor.hasCompleted(request) {
+                try clearTheWay()
+                return try executor.retireKeepalived(for: request)
+            }
         }
         let setup = try checkThisMachine()
+        try clearTheWay()
+        // In a dry run, keepalived still runs on the other machines, and may hold the addresses there.
+        let isWayClear = !(isFromKeepalived && isEverywhere && context.isDryRun)
         executor.reservation = try setup.reservePortAndProbeOtherMachines(
-            isForced: request.isForced)
-        if isFromKeepalived {
+            isForced: request.isForced, probesAddresses: isWayClear)
+        if isFromKeepalived, isWayClear {
             try executor.keepalived.confirmHoldsAny(of: setup.service.options.addresses)
         }
         printWarnings(of: setup)
@@ -256,6 +296,7 @@ private struct Initialization {
                 isFromKeepalived ? request.keepalivedSummary : nil,
             ]
             .compactMap(\.self))
+        guard !isEverywhere else { return }
         let subject =
             request.service.raftdArguments.isEmpty ? "leads" : "\(request.service.kind.keeps) of"
         try context.console.write(
@@ -294,11 +335,15 @@ extension ValidatedSetup {
     /// bootstrap a cluster.
     ///
     /// - Returns: A reservation that holds this machine's port until its peer starts.
-    fileprivate func reservePortAndProbeOtherMachines(isForced: Bool) throws -> PortReservation {
+    fileprivate func reservePortAndProbeOtherMachines(isForced: Bool, probesAddresses: Bool) throws
+        -> PortReservation
+    {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedOnOtherMachines(isForced: isForced)
-        if let conflict = try AddressProbe(service.options.addresses).findConflict() {
+        if probesAddresses,
+            let conflict = try AddressProbe(service.options.addresses).findConflict()
+        {
             throw CommandError(
                 "another machine has \(conflict.address.host) already: \(conflict.hardwareAddress)")
         }

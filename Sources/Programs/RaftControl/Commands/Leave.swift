@@ -8,9 +8,10 @@ internal import RaftResources
 extension Flag {
     fileprivate static let undo = Flag(
         "--undo", "also remove the cluster file and the key, and move the data aside")
-    fileprivate static let force = Flag(
+    static let forceLeave = Flag(
         "--force",
-        "with --undo after a recovery, confirm that no former member can run the cluster again")
+        "with --undo, clear a clone or a machine that has missed its removal; after a recovery, "
+            + "confirm that no former member can run the cluster again")
 }
 
 extension Command {
@@ -41,21 +42,35 @@ extension Command {
                 clone too. The units then stay stopped, and leave prints the command that starts
                 them.
 
+                With --undo --force, a clone or a machine that has missed its removal leaves although
+                it counts as a member, and its units stay stopped. A member that reaches a majority
+                still refuses.
+
+                With --undo --everywhere, leave shrinks the cluster to this machine, and then removes
+                it from all; see raftctl help update. With --to-keepalived, it ends by enabling
+                keepalived on each machine that has a keepalived.conf.
+
                 With --to-keepalived, the only member first starts and enables keepalived, and
                 removes the cluster only when keepalived holds every floating address. If it does
                 not, raft serves as before. The command finishes even if its terminal hangs up, and
                 you can repeat it after a success.
                 """,
-            flags: [.undo, .toKeepalived, .force, .dryRun], operands: [.init("NAME")],
+            flags: [.undo, .everywhere, .toKeepalived, .forceLeave, .dryRun],
+            operands: [.init("NAME")],
             excluding: Flag.excludedFromSetup + [.timeout],
             examples: [
-                "raftctl leave web", "raftctl leave web --undo",
+                "raftctl leave web", "raftctl leave web --undo --everywhere",
                 "raftctl leave web --undo --to-keepalived",
             ])
     ) { baseContext in
         let isUndo = baseContext.arguments.has(.undo)
-        for flag in [Flag.force, .toKeepalived] where baseContext.arguments.has(flag) && !isUndo {
+        for flag in [Flag.forceLeave, .toKeepalived, .everywhere]
+        where baseContext.arguments.has(flag) && !isUndo {
             throw baseContext.arguments.usageError("\(flag.name) needs --undo")
+        }
+        if baseContext.arguments.has(.everywhere) {
+            try Rollout(baseContext, for: "leave").leave()
+            return .done
         }
         var context = baseContext
         let isToKeepalived = context.arguments.has(.toKeepalived)
@@ -76,13 +91,18 @@ extension Command {
             throw CommandError("this machine has no cluster \(name)")
         }
         let view = try? context.makeClient().fetchClusterView(until: .now + .seconds(1))
-        let executor = SetupExecutor(installation: installation, context: context, view: view)
+        var executor = SetupExecutor(installation: installation, context: context, view: view)
         var identity = try IdentityCheck(on: installation)
         guard isUndo else {
             return try executor.leave(cluster, isCopy: identity.findOriginal() != nil)
         }
+        if context.arguments.has(.forceLeave), !isToKeepalived, try identity.findOriginal() != nil {
+            executor.mayBeCopy = true
+            return try executor.leaveAndUndoSetup(cluster, possibleOriginal: identity.ownAddress)
+        }
         try identity.checkThatDataIsNoCopy()
-        try context.checkUndoIsAllowed(on: installation, view)
+        executor.mayBeCopy = identity.ownAddressLeadingElsewhere != nil
+        try context.checkUndoIsAllowed(on: installation, view, mayBeCopy: executor.mayBeCopy)
         // An original that listens only at 127.0.1.1 cannot answer its clone. Behind NAT, the address
         // leads elsewhere too, but there the peer runs.
         if let address = identity.ownAddressLeadingElsewhere,
@@ -111,15 +131,12 @@ extension Command {
 extension CommandContext {
     /// Throws if it is unsafe to run `leave --undo` on this machine, for example because the
     /// cluster has other members.
-    func checkUndoIsAllowed(on installation: Installation, _ view: ClusterView?) throws {
+    func checkUndoIsAllowed(on installation: Installation, _ view: ClusterView?, mayBeCopy: Bool)
+        throws
+    {
         let state = installation.installedState
-        // After a plain `leave`, only the note still has the service.
-        let noted = try? ServiceDefinition(state.note?.serviceArguments ?? [])
-        let hasUnits = [installation.configuredService, noted].contains {
-            $0?.options.units.isEmpty == false
-        }
         if let blocker = state.reasonToRefuseUndo(
-            view, isForced: arguments.has(.force), hasUnits: hasUnits)
+            view, isForced: arguments.has(.forceLeave), mayBeCopy: mayBeCopy)
         {
             throw CommandError(blocker)
         }

@@ -52,6 +52,15 @@ extension Command {
                 leader. If you repeat an update, it prints the steps that are left. With --json, it
                 prints the fields changed and needsRestart.
 
+                With --everywhere, update runs those commands itself, and exits with 0 only if every
+                machine has the change and the cluster is ready. It first confirms that ssh, or the
+                command in RAFT_SSH, can run raftctl on the other machines, as root or with sudo -n.
+                If the service does not work with the new options, it restores the old ones, but
+                never the old machines. It refuses while the leader is paused or another rollout
+                runs. It outlives its terminal, and Ctrl-C stops it after the current step. To finish
+                an interrupted rollout, repeat the command. Without other options, it sends this
+                machine's files to the others.
+
                 A new floating address must be unused, and a new health check must pass if the
                 service runs here. update refuses to run on a machine that has missed the last
                 change of the others. After a refusal, the machine is as it was.
@@ -61,13 +70,13 @@ extension Command {
                 leader.
                 """,
             flags: ClusterFileEditor.flags
-                + [.move, .without, .untriedCheck, .dryRun] + ServiceOptions.flags,
+                + [.everywhere, .move, .without, .untriedCheck, .dryRun] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
             trailingArguments: .init(
                 "COMMAND ARG...", "the command to run on the leader, as the user raft"),
             excluding: Flag.excludedFromJoinAndUpdate,
             examples: [
-                "raftctl update web db1 db2 db3 db4 db5",
+                "raftctl update web db1 db2 db3 db4 db5 --everywhere",
                 "raftctl update web --move 10.0.1.13=10.0.1.23",
                 "raftctl update web --floating-ip 10.0.1.98/24 --without check-command",
             ])
@@ -77,6 +86,7 @@ extension Command {
         try arguments.rejectSecondCheck()
         // Report a malformed `--move` before anything that needs root or the peers.
         _ = try arguments.parseMoves()
+        if arguments.has(.everywhere) { return try baseContext.updateEverywhere() }
         let installation = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
         let oldFiles = try installation.readSharedFiles()
@@ -98,6 +108,17 @@ extension Command {
 }
 
 extension CommandContext {
+    fileprivate func updateEverywhere() throws -> ExitStatus {
+        let rollout = try Rollout(self, for: "update")
+        let updating = try UpdateRollout(rollout, rollout.context)
+        var outcome = updating.update.outcome
+        try updating.run()
+        try updating.removeFormerMachines()
+        // No restart is left to do.
+        if !isDryRun { outcome.wasPeerRunning = false }
+        return try rollout.context.printSetupResult(outcome, rollout.closingLines())
+    }
+
     /// Handles a `raftctl update` that has no options, by refreshing the systemd drop-ins and
     /// printing the current settings.
     ///

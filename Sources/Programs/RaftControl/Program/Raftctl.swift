@@ -86,6 +86,9 @@ package enum Raftctl {
     static func runCommand(
         _ arguments: [String], on console: Console = .standard
     ) throws -> ExitStatus {
+        if arguments.first == Keepalived.examinationCommand {
+            return try Keepalived.examine(Array(arguments.dropFirst()), console)
+        }
         let isForScript = arguments.first == ScriptCommands.name
         let syntax = isForScript ? ScriptCommands.syntax : syntax
         let commands = isForScript ? ScriptCommands.commands : commands

@@ -8,16 +8,18 @@ internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire
 
-/// Catches the signals that would terminate `raftctl init`, so that the command can undo its
-/// changes before it exits.
+/// Catches the signals that would terminate `raftctl init` or a rollout, so that the command can
+/// clean up before it exits.
 final class InterruptionMonitor {
     private let signals: SignalPipe
 
-    init() throws {
+    /// Starts to catch the signals, and prints `text` as soon as the user presses Ctrl-C.
+    init(saying text: StaticString) throws {
         signals = try SignalPipe([.interrupt, .terminate, .hangUp])
-        signals.acknowledgeInterrupt(
-            with: "\nraftctl: interrupted; init will undo its changes when its current step ends\n")
+        signals.acknowledgeInterrupt(with: text)
     }
+
+    var isInterrupted: Bool { signals.isPending(.interrupt) || signals.isPending(.terminate) }
 
     /// Throws an error if SIGINT, SIGTERM or SIGHUP has arrived.
     func throwIfInterrupted() throws {

@@ -44,14 +44,7 @@ final class Installation {
     /// It throws an error unless the caller is root and the machine runs systemd. `command` names
     /// the caller in those errors.
     init(_ name: String, for command: String, isDryRun: Bool = false) throws {
-        guard ProcessID.isRoot else {
-            throw CommandError("\(command) needs root; run it with sudo", status: .forbidden)
-        }
-        guard FileUtilities.exists("/run/systemd/system") else {
-            throw CommandError(
-                "\(command) needs systemd; without it, write cluster.json and start raftd yourself",
-                status: .badConfiguration)
-        }
+        try Self.requireRootAndSystemd(for: command)
         paths = SetupPaths(name: name)
         self.isDryRun = isDryRun
         if !isDryRun { try LocalFileSystem().makeDirectory(Self.scratchDirectory) }
@@ -66,6 +59,17 @@ final class Installation {
                     status: .tryAgain)
             }
             Poll.sleep(for: .milliseconds(20))
+        }
+    }
+
+    static func requireRootAndSystemd(for command: String) throws {
+        guard ProcessID.isRoot else {
+            throw CommandError("\(command) needs root; run it with sudo", status: .forbidden)
+        }
+        guard FileUtilities.exists("/run/systemd/system") else {
+            throw CommandError(
+                "\(command) needs systemd; without it, write cluster.json and start raftd yourself",
+                status: .badConfiguration)
         }
     }
 

@@ -151,18 +151,22 @@ struct InstalledClusterState {
 
     /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
     /// may run.
-    func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool, hasUnits: Bool) -> String? {
+    func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool, mayBeCopy: Bool = false)
+        -> String?
+    {
         guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
         guard isOnlyMember(consulting: view) else {
-            // The advice names no bare `leave --undo`, because the caller may be a script that gives
-            // the floating address to another program afterwards.
+            let members = currentMembers(consulting: view)
+            let answerCount = members.count { $0 == owner || view?.report(of: $0) != nil }
+            let isCutOff = mayBeCopy || answerCount <= members.count / 2
+            if isForced, isCutOff { return nil }
             return
-                "this machine is one of several members of \(name). On one that stays, run raftctl "
-                + "update \(name) with the machines that stay, and the commands that it prints. Then "
-                + "try again, on the removed machines before the only member. "
-                + "If the others have left already, run raftctl leave \(name), move \(paths.dataDirectory) "
-                + "elsewhere, "
-                + (hasUnits ? "try again, and enable the unit on one machine" : "and try again")
+                "this machine is one of several members of \(name). To remove the whole cluster, "
+                + "add --everywhere. To remove only this machine, first run raftctl update \(name) "
+                + "on another one, with the machines that stay"
+                + (isCutOff
+                    ? ". If this machine has missed its removal, or is a clone, run: raftctl leave "
+                        + "\(name) --undo --force" : "")
         }
         guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
         else { return nil }

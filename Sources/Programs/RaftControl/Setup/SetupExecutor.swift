@@ -34,6 +34,9 @@ struct SetupExecutor {
     /// `leave`, or if the peers could not be queried.
     var view: ClusterView?
 
+    /// Whether `leave` has seen that the peer's name or address leads to another machine.
+    var mayBeCopy = false
+
     private var paths: SetupPaths { installation.paths }
     private var console: Console { context.console }
 
@@ -186,8 +189,9 @@ struct SetupExecutor {
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
         case .setDataAside:
-            // The marker of an earlier hand-over says nothing about this cluster.
+            // The markers of an earlier `leave` say nothing about this cluster.
             try? FileUtilities.remove(paths.keepalivedMarker)
+            try? FileUtilities.remove(paths.everywhereMarker)
             try moveDataToBackupDirectory()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
@@ -213,7 +217,7 @@ struct SetupExecutor {
         case .awaitKeepalivedAddresses(let addresses, let mayBeSlow):
             try keepalived.awaitAddresses(addresses, mayBeSlow: mayBeSlow)
         case .confirmUndoIsAllowed:
-            try context.checkUndoIsAllowed(on: installation, view)
+            try context.checkUndoIsAllowed(on: installation, view, mayBeCopy: mayBeCopy)
         case .commit: break
         case .announce(let sentence): console.printNotice(sentence)
         case .refuse(let reason): throw CommandError(reason)
@@ -340,7 +344,8 @@ extension CommandContext {
 
     /// Prints the steps that a plan would perform, followed by the notice that nothing has changed.
     func reportDryRun(_ plan: SetupPlan, _ paths: SetupPaths) throws -> ExitStatus {
-        try console.write(lines: plan.dryRunLines(paths) + [Self.endOfDryRun])
+        let ending = arguments.has(.everywhere) ? [] : [Self.endOfDryRun]
+        try console.write(lines: plan.dryRunLines(paths) + ending)
         return .done
     }
 }

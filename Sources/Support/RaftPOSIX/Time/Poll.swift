@@ -66,6 +66,16 @@ package enum Poll {
         _ = try? wait(for: [], until: .now + duration)
     }
 
+    /// Tests a condition every 20 ms, and returns false if it does not hold before the time is up.
+    package static func wait(upTo limit: Duration, _ isDone: () throws -> Bool) rethrows -> Bool {
+        let deadline = Instant.now + limit
+        while try !isDone() {
+            guard .now < deadline else { return false }
+            sleep(for: .milliseconds(20))
+        }
+        return true
+    }
+
     /// Waits until a write to the descriptor would not block, and returns false if that does not
     /// happen before the deadline.
     static func isWritable(_ descriptor: CInt, until deadline: Instant?) -> Bool {

@@ -38,7 +38,7 @@ struct IdentityCheck {
     private var cluster: String { installed?.cluster ?? name }
 
     /// The address under which this machine has known its data's owner so far.
-    private var ownAddress: PeerAddress? { Self.ownAddress(state, installed) }
+    var ownAddress: PeerAddress? { Self.ownAddress(state, installed) }
 
     private static func ownAddress(_ state: InstalledClusterState, _ file: ClusterConfiguration?)
         -> PeerAddress?
@@ -66,15 +66,8 @@ struct IdentityCheck {
 
     // MARK: Copies
 
-    /// The commands that take the cluster off a machine whose data directory is a copy.
-    ///
-    /// They move the files and not the directory, which may be a mount point.
-    private var commandsToClearCopy: String {
-        let data = state.paths.dataDirectory
-        let copy = "\(data).undone/copy"
-        return "raftctl leave \(name) && mkdir -p -m 700 \(copy) && find \(data)/ -mindepth 1 "
-            + "-maxdepth 1 -exec mv -t \(copy) {} + && raftctl leave \(name) --undo"
-    }
+    /// The command that takes the cluster off a machine whose data directory is a copy.
+    private var commandToClearCopy: String { "raftctl leave \(name) --undo --force" }
 
     /// The note for `leave --undo`, unless an address shows that this machine is the original.
     var noteAboutOriginal: String? {
@@ -117,7 +110,7 @@ struct IdentityCheck {
         throw CommandError(
             "\(machine) has the data of \(ownAddress?.host ?? "a peer"), but that peer answers from "
                 + "another machine, at \(original.hostText). So \(machine) is a clone, or was "
-                + "replaced. To clear it, run \(here): \(commandsToClearCopy)")
+                + "replaced. To clear it, run \(here): \(commandToClearCopy)")
     }
 
     /// Throws if a machine that is said to move still answers, while another one has its new
@@ -127,7 +120,7 @@ struct IdentityCheck {
         for move in moves {
             let old = move.old.host
             let new = move.new.host
-            let clearing = "clear it by running there: \(commandsToClearCopy)"
+            let clearing = "clear it by running there: \(commandToClearCopy)"
             switch whereabouts.state(of: move) {
             case .oldIsSilent, .sameMachine, .newIsAbsent: continue
             case .newIsTaken:
@@ -185,7 +178,7 @@ struct IdentityCheck {
             throw CommandError(
                 "\(machine) has the data of \(known.host), but \(source) takes it for "
                     + "\(other.address.host). If its disk is a clone, clear it \(here) with "
-                    + "\(commandsToClearCopy) first. If it is \(known.host) under a new name or "
+                    + "\(commandToClearCopy) first. If it is \(known.host) under a new name or "
                     + "address, \(advice(toMoveTo: other.address))")
         }
         guard file.peer(owner) != nil, !mayRunHere(at: known), !mayBeBehindNAT,

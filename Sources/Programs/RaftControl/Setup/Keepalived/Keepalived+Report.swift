@@ -32,7 +32,7 @@ extension Keepalived {
         for path in paths { try? FileUtilities.remove(path) }
         try? main.send(.user1)
         var written: [String] = []
-        let isComplete = wait(upTo: .seconds(1)) {
+        let isComplete = Poll.wait(upTo: .seconds(1)) {
             // Each child writes one file, which has no mark at its end.
             written = paths.filter(FileUtilities.isOwnedByThisUser)
             let children = main.children.filter(\.isKeepalived)

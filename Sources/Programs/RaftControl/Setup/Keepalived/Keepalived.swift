@@ -24,6 +24,9 @@ struct Keepalived {
     /// How long a keepalived that works needs to add an address, with its default timing.
     static let usualDelay = Duration.seconds(5)
 
+    static let missingUnitProblem =
+        "\(unit) is missing or masked, so raft stays; install keepalived"
+
     private static let advice = "see keepalived.conf and journalctl -u keepalived"
 
     let installation: Installation
@@ -88,7 +91,7 @@ struct Keepalived {
     /// It may be about to take them over from a machine on which it has just been stopped.
     func confirmHoldsAny(of addresses: [FloatingAddress]) throws {
         guard try isRunning() else { return }
-        if wait(upTo: Self.usualDelay * 2, { addresses.contains(where: LocalNetwork().has) }) {
+        if Poll.wait(upTo: Self.usualDelay * 2, { addresses.contains(where: LocalNetwork().has) }) {
             return
         }
         throw CommandError(
@@ -139,7 +142,7 @@ struct Keepalived {
     /// way, or `mayBeSlow` says that it may first have to see the service again.
     func awaitAddresses(_ addresses: [FloatingAddress], mayBeSlow: Bool) throws {
         let start = Instant.now
-        while !wait(upTo: .seconds(1), { missing(of: addresses).isEmpty }) {
+        while !Poll.wait(upTo: .seconds(1), { missing(of: addresses).isEmpty }) {
             try requireRunning()
             let report = try requestReport()
             for address in missing(of: addresses) { try restore(report?[address]) }
@@ -173,15 +176,6 @@ struct Keepalived {
 
     private func requireRunning() throws {
         if try !isRunning() { throw CommandError("keepalived does not run; \(Self.advice)") }
-    }
-
-    func wait(upTo limit: Duration, _ isDone: () -> Bool) -> Bool {
-        let deadline = Instant.now + limit
-        while !isDone() {
-            guard .now < deadline else { return false }
-            Poll.sleep(for: .milliseconds(20))
-        }
-        return true
     }
 }
 

@@ -36,19 +36,6 @@ extension SetupExecutor {
             thenPrint: [request.keepalivedSummary])
     }
 
-    /// Throws if keepalived does anything that would end with it, and warns of minor losses.
-    func rejectLossesOfKeepalived(for request: InitRequest) throws {
-        guard let report = try keepalived.requireReportIfRunning() else { return }
-        let losses = KeepalivedLosses(
-            report: report, service: request.service.options,
-            servedAddresses: Keepalived.addressesOfRunningPeers,
-            clusterExists: installation.installedState.hasConfiguration)
-        if let refusal = losses.refusal { throw refusal }
-        for setting in losses.minorLosses {
-            context.console.printNotice("warning: \(setting) ends with keepalived")
-        }
-    }
-
     /// Runs `leave --undo --to-keepalived` on a machine that still has some of the cluster's files.
     func leaveToKeepalived(_ cluster: String) throws -> ExitStatus {
         let state = installation.installedState
@@ -147,8 +134,21 @@ extension SetupExecutor {
 
 extension Keepalived {
     /// The floating addresses of all clusters whose peer runs on this machine.
-    fileprivate static var addressesOfRunningPeers: [FloatingAddress] {
+    private static var addressesOfRunningPeers: [FloatingAddress] {
         ProcessID.allInThisNetwork.compactMap(ServiceDefinition.init).flatMap(\.options.addresses)
+    }
+
+    /// Throws if keepalived does anything that would end with it, and warns of minor losses.
+    func rejectLosses(for service: ServiceDefinition, _ console: Console) throws {
+        guard let report = try requireReportIfRunning() else { return }
+        let losses = KeepalivedLosses(
+            report: report, service: service.options,
+            servedAddresses: Self.addressesOfRunningPeers,
+            clusterExists: installation.installedState.hasConfiguration)
+        if let refusal = losses.refusal { throw refusal }
+        for setting in losses.minorLosses {
+            console.printNotice("warning: \(setting) ends with keepalived")
+        }
     }
 
     /// Returns the addresses for an `init --from-keepalived` that names none.

@@ -85,9 +85,7 @@ extension SetupPlan {
     ) -> SetupPlan {
         let keepalived = facts.keepalived ?? Keepalived.Facts()
         guard keepalived.unitFileKind != .unavailable else {
-            let reason =
-                "\(Keepalived.unit) is missing or masked, so raft stays; install keepalived"
-            return SetupPlan(steps: [.refuse(reason)])
+            return SetupPlan(steps: [.refuse(Keepalived.missingUnitProblem)])
         }
         var preparation: [SetupStep] = [.announce("waiting for keepalived to become MASTER")]
         if !keepalived.isRunning { preparation.append(.start(Keepalived.unit)) }

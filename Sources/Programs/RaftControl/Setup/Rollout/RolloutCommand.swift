@@ -11,6 +11,9 @@ struct RolloutCommand: Equatable {
     /// The cluster whose invitation the command reads from this machine, if it reads one.
     var invitingCluster: String?
 
+    /// Whether `Rollout` shows the output of a success too.
+    var showsOutput = false
+
     /// The command as the operator would type it on this machine.
     var line: String {
         let isPlain = text.split(separator: " ").map(String.init).allSatisfy {

@@ -1,0 +1,106 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import RaftVerdict
+
+extension Rollout {
+    /// Runs `init --everywhere`, which creates the cluster on this machine and then adds the others.
+    func initialize() throws {
+        let (commands, isRepeated) = try createClusterHere()
+        do {
+            try run(commands.filter { !(isRepeated && isNeedlessInvitation($0)) })
+        } catch let failure as Failure {
+            throw failure.error
+        }
+        report(try closingLines())
+    }
+
+    /// Returns the commands that add the other machines, and whether the cluster existed before.
+    private func createClusterHere() throws -> (commands: [RolloutCommand], isRepeated: Bool) {
+        var initialization = try Initialization(context, within: self)
+        let request = initialization.request
+        let commands = request.nextCommands(ownID: try initialization.ownID())
+        let others = commands.compactMap(\.host)
+        let isRepeated = try initialization.isRepeated()
+        if isRepeated { try rejectPause(in: context.fetchViewForUpdate()) }
+        try connect(to: others)
+        for host in others where try !isRepeated && test("test -e \(paths.clusterFile)", on: host) {
+            throw CommandError(
+                "nothing has changed, because \(host) has a cluster \(name) already; choose another "
+                    + "name, or run there: raftctl leave \(name) --undo")
+        }
+        if context.arguments.has(.fromKeepalived) {
+            try takeOverFromKeepalived(&initialization, on: others, isRepeated: isRepeated)
+        } else if !isRepeated {
+            _ = try initialization.run()
+        }
+        return (commands, isRepeated)
+    }
+
+    /// Stops keepalived on the other machines, which could otherwise take the addresses too, and
+    /// brings it back there if the takeover fails.
+    private func takeOverFromKeepalived(
+        _ initialization: inout Initialization, on others: [String], isRepeated: Bool
+    ) throws {
+        let service = initialization.request.service
+        for host in others { try examineKeepalived(on: host, for: service) }
+        let restorations = try others.flatMap { try commandsToRestore(Keepalived.unit, on: $0) }
+        var note = RolloutNote(goal: "init")
+        // A rollout that was killed may have stopped keepalived on some machines.
+        var hasStopped = false
+        if let saved = savedNote, saved.goal == note.goal {
+            note = saved
+            hasStopped = true
+        }
+        note.restorations += restorations.filter { !note.restorations.contains($0) }
+        let stops = restorations.compactMap(\.host).distinct.map {
+            RolloutCommand(host: $0, text: "systemctl disable --now keepalived")
+        }
+        do {
+            _ = try initialization.run {
+                try save(note)
+                hasStopped = true
+                try run(stops)
+            }
+        } catch {
+            guard hasStopped, !isRepeated, !isDryRun else {
+                throw (error as? Failure)?.error ?? error
+            }
+            let problems = attempt(note.restorations.filter { others.contains($0.host ?? "") })
+            if problems.isEmpty { try removeNote() }
+            let failure = (error as? Failure).map { CommandError($0.reason, details: $0.output) }
+            let cause = failure ?? error as? CommandError ?? CommandError("\(error)")
+            let outcome = problems.isEmpty ? ["The other machines are as they were."] : problems
+            throw CommandError(
+                cause.description, details: cause.details + outcome,
+                status: ExitStatus(failure ?? error))
+        }
+        try removeNote()
+    }
+
+    private func examineKeepalived(on host: String, for service: ServiceDefinition) throws {
+        let words = ["raftctl", Keepalived.examinationCommand, name] + service.raftdArguments
+        let result = try query(
+            RolloutCommand(host: host, text: words.map(\.shellQuoted).joined(separator: " ")))
+        guard result.hasSucceeded else {
+            throw CommandError(
+                "keepalived cannot be replaced on \(host) yet:", details: result.outputLines)
+        }
+        passOnWarnings(of: result, on: host)
+    }
+}
+
+extension Keepalived {
+    /// The hidden command with which `init --everywhere` examines keepalived on another machine.
+    ///
+    /// Its arguments are the cluster's name and the arguments of its service.
+    static let examinationCommand = "examine-keepalived"
+
+    static func examine(_ arguments: [String], _ console: Console) throws -> ExitStatus {
+        let installation = try Installation(arguments.first ?? "", for: "init", isDryRun: true)
+        let keepalived = Keepalived(installation: installation)
+        try keepalived.confirmCanBeRetired()
+        try keepalived.rejectLosses(for: ServiceDefinition(Array(arguments.dropFirst())), console)
+        return .done
+    }
+}
