@@ -97,20 +97,17 @@ struct InvitationTests {
     }
 
     @Test(
-        "leave --undo is refused while both this machine and another one are members of the cluster",
+        "leave --undo needs --force while a silent machine is a member too, or was lost",
         arguments: [
-            (.voter, false, false), (.joining, false, false), (.leaving, false, false),
-            (.removed, true, true), (.lost, false, true),
-        ] as [(MembershipRecord.Member.VotingStatus, Bool, Bool)])
-    func undoing(_ other: MembershipRecord.Member.VotingStatus, _ may: Bool, _ mayByForce: Bool) {
+            (.voter, false), (.joining, false), (.leaving, false), (.removed, true), (.lost, false),
+        ] as [(MembershipRecord.Member.VotingStatus, Bool)])
+    func undoing(_ other: MembershipRecord.Member.VotingStatus, _ may: Bool) {
         var installed = member(of: 2)
         installed.record?.members[1].status = other
-        #expect((installed.reasonToRefuseUndo(nil, isForced: false, hasUnits: true) == nil) == may)
-        #expect(
-            (installed.reasonToRefuseUndo(nil, isForced: true, hasUnits: true) == nil) == mayByForce
-        )
+        #expect((installed.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
+        #expect(installed.reasonToRefuseUndo(nil, isForced: true) == nil)
         installed.record?.members[0].status = .removed
-        #expect(installed.reasonToRefuseUndo(nil, isForced: false, hasUnits: true) == nil)
+        #expect(installed.reasonToRefuseUndo(nil, isForced: false) == nil)
     }
 
     @Test("an invitation is rejected if its cluster name would form a path outside /etc/raft")

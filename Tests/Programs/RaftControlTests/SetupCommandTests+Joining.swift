@@ -163,11 +163,10 @@ extension SetupCommandTests {
             verify(
                 try machine.effects(of: "leave demo --undo"),
                 is: """
-                    exit 1: this machine is one of several members of demo. On one that stays, \
-                    run raftctl update demo with the machines that stay, and the commands that it \
-                    prints. Then try again, on the removed machines before the only member. If \
-                    the others have left already, run raftctl leave demo, move /var/lib/raft/demo \
-                    elsewhere, try again, and enable the unit on one machine
+                    exit 1: this machine is one of several members of demo. To remove the whole \
+                    cluster, add --everywhere. To remove only this machine, first run raftctl \
+                    update demo on another one, with the machines that stay. If this machine has \
+                    missed its removal, or is a clone, run: raftctl leave demo --undo --force
                     """)
             verify(
                 try machine.effects(of: "leave demo"),

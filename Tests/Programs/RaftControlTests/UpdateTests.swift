@@ -254,6 +254,18 @@ struct UpdateTests {
         #expect(try files("\(steps); \(back)").shellArguments == old.shellArguments)
     }
 
+    @Test(
+        "a failed rollout restores the options, but neither the machines nor their addresses",
+        arguments: [
+            ("--unit b --election-timeout 1s --prefer db2", ""),
+            ("db1 db2 db4 --unit b", "db1 db2 db4"), ("--move db3=c --grace 5", "--move db3=c"),
+            ("db1 db2", nil), ("--port 7002", nil), ("", nil),
+        ] as [(String, String?)])
+    func restoredOptions(_ change: String, _ kept: String?) throws {
+        let restored = try files("--unit a; \(change)").restoringOptions(of: files("--unit a"))
+        #expect(try restored == kept.map { try files("--unit a; \($0)") })
+    }
+
     /// Returns the instructions that `update` prints on db1, for a cluster with a working service.
     ///
     /// By default, db2 is the leader, and every peer needs a restart.

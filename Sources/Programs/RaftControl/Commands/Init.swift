@@ -110,8 +110,7 @@ extension Command {
             var initialization = try Initialization(context)
             return try initialization.run()
         }
-        try Rollout(context, for: "init").initialize()
-        return .done
+        return try Rollout.run("init", in: context) { try $0.initialize() }
     }
 }
 
@@ -149,16 +148,16 @@ struct Initialization {
 
     func ownID() throws -> NodeID { try installation.ownID(in: request.file, owner: nil) }
 
-    /// Returns whether an earlier `init` has created this very cluster here, and throws if its options
-    /// differ.
+    /// Returns whether an earlier `init` has created this very cluster here, and throws if this machine
+    /// has another one.
     func isRepeated() throws -> Bool {
-        guard executor.hasCompleted(request) else { return false }
-        let texts = [
-            try installation.readText(of: installation.paths.clusterFile), request.clusterFileText,
-        ]
-        if Set(texts.map { ClusterFileEditor($0).shellArguments }).count > 1,
-            let blocker = installation.installedState.reasonToRefuseInit
-        {
+        let state = installation.installedState
+        guard !state.hasUnfinishedInit, let blocker = state.reasonToRefuseInit else { return false }
+        let installed = (try? installation.readText(of: state.paths.clusterFile)) ?? ""
+        let settings = [installed, request.clusterFileText].map {
+            ClusterFileEditor($0).shellArguments
+        }
+        guard executor.hasCompleted(request), settings[0] == settings[1] else {
             throw CommandError(blocker)
         }
         return true
@@ -168,8 +167,7 @@ struct Initialization {
     mutating func run(clearTheWay: () throws -> Void = {}) throws -> ExitStatus {
         if let status = try undoUnfinishedInit() { return status }
         if isFromKeepalived {
-            try executor.keepalived.confirmCanBeRetired()
-            try executor.keepalived.rejectLosses(for: request.service, context.console)
+            try examineKeepalived()
             if executor.hasCompleted(request) {
                 try clearTheWay()
                 return try executor.retireKeepalived(for: request)
@@ -187,6 +185,10 @@ struct Initialization {
         printWarnings(of: setup)
         try tryHealthCheck(of: setup)
         return try createCluster(setup)
+    }
+
+    func examineKeepalived() throws {
+        try executor.keepalived.confirmCanBeReplaced(by: request.service, context.console)
     }
 
     /// Undoes an earlier `init` that was interrupted, if there is one.

@@ -69,8 +69,7 @@ extension Command {
             throw baseContext.arguments.usageError("\(flag.name) needs --undo")
         }
         if baseContext.arguments.has(.everywhere) {
-            try Rollout(baseContext, for: "leave").leave()
-            return .done
+            return try Rollout.run("leave", in: baseContext) { try $0.leave() }
         }
         var context = baseContext
         let isToKeepalived = context.arguments.has(.toKeepalived)

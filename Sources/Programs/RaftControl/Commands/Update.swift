@@ -109,14 +109,27 @@ extension Command {
 
 extension CommandContext {
     fileprivate func updateEverywhere() throws -> ExitStatus {
-        let rollout = try Rollout(self, for: "update")
-        let updating = try UpdateRollout(rollout, rollout.context)
-        var outcome = updating.update.outcome
-        try updating.run()
-        try updating.removeFormerMachines()
-        // No restart is left to do.
-        if !isDryRun { outcome.wasPeerRunning = false }
-        return try rollout.context.printSetupResult(outcome, rollout.closingLines())
+        try Rollout.run("update", in: self) { rollout in
+            if try rollout.context.hasRemovedThisMachine(rollout.paths) {
+                return rollout.report(["This machine has left \(rollout.name) already."])
+            }
+            var outcome = try rollout.update()
+            // No restart is left to do.
+            if !isDryRun { outcome.wasPeerRunning = false }
+            _ = try rollout.context.printSetupResult(outcome, rollout.closingLines())
+        }
+    }
+
+    /// Returns whether this update has already been rolled out up to its last step, in which this
+    /// machine leaves.
+    private func hasRemovedThisMachine(_ paths: SetupPaths) throws -> Bool {
+        guard paths.hasLeft, arguments.operands.count > 1,
+            let owner = try Installation(paths.name, for: "update", isDryRun: true).installedState
+                .owner
+        else { return false }
+        let editor = ClusterFileEditor(try FileUtilities.text(of: paths.clusterFile))
+        return try loadConfiguration().peer(owner) == nil
+            && editor.editedText(applying: arguments) == nil
     }
 
     /// Handles a `raftctl update` that has no options, by refreshing the systemd drop-ins and

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCommandLine
+internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
 
@@ -119,6 +120,7 @@ struct Keepalived {
                         "no instance of keepalived has \(unknown.host); correct keepalived.conf, and "
                             + "reload keepalived if it runs")
                 }
+                try rejectAddressesOfOtherClusters(in: report)
                 lateAddress = report.first(of: addresses, notIn: [.master])
                 guard mustBeMaster, lateAddress != nil else { return }
             }
@@ -133,6 +135,22 @@ struct Keepalived {
                 throw CommandError("keepalived runs no VRRP instance; \(Self.advice)")
             }
             Poll.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Throws if keepalived would also take an address that another cluster may hold elsewhere.
+    private func rejectAddressesOfOtherClusters(in report: KeepalivedReport) throws {
+        let files = FileUtilities.paths(matching: SetupPaths(name: "*").clusterFile)
+        for other in files.compactMap(SetupPaths.init) where other.name != installation.paths.name {
+            guard let file = try? ClusterConfiguration.load(other.clusterFile),
+                file.peers.count > 1,
+                let process = CInt(try installation.unitProperty("MainPID", of: other.peerUnit)),
+                let service = ProcessID(rawValue: process).flatMap(ServiceDefinition.init),
+                let shared = service.options.addresses.first(where: { report[$0] != nil })
+            else { continue }
+            throw CommandError(
+                "keepalived also has \(shared.host), which belongs to \(other.name); first run: "
+                    + "raftctl leave \(other.name) --undo --everywhere")
         }
     }
 

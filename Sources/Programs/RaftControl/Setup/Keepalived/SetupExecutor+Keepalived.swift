@@ -139,7 +139,8 @@ extension Keepalived {
     }
 
     /// Throws if keepalived does anything that would end with it, and warns of minor losses.
-    func rejectLosses(for service: ServiceDefinition, _ console: Console) throws {
+    func confirmCanBeReplaced(by service: ServiceDefinition, _ console: Console) throws {
+        try confirmCanBeRetired()
         guard let report = try requireReportIfRunning() else { return }
         let losses = KeepalivedLosses(
             report: report, service: service.options,

@@ -26,7 +26,7 @@ internal import RaftVerdict
 /// 8. **Roll out.** `update` changes only this machine, and restarts nothing. It prints the
 ///    commands from `RolloutInstructions`, with which the operator sends an `Invitation` to every
 ///    other machine and restarts the peers in a safe order. On each of those machines, `join` goes
-///    through stages 2 to 7 with the invitation's files. With `--everywhere`, `UpdateRollout` runs
+///    through stages 2 to 7 with the invitation's files. With `--everywhere`, `UpdateSteps` runs
 ///    those commands.
 struct SetupPlan: Equatable {
     /// What the executor does when a step of the plan fails.

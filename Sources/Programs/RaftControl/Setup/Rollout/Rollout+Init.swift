@@ -7,11 +7,7 @@ extension Rollout {
     /// Runs `init --everywhere`, which creates the cluster on this machine and then adds the others.
     func initialize() throws {
         let (commands, isRepeated) = try createClusterHere()
-        do {
-            try run(commands.filter { !(isRepeated && isNeedlessInvitation($0)) })
-        } catch let failure as Failure {
-            throw failure.error
-        }
+        try run(commands.filter { !(isRepeated && isNeedlessInvitation($0)) })
         report(try closingLines())
     }
 
@@ -24,11 +20,7 @@ extension Rollout {
         let isRepeated = try initialization.isRepeated()
         if isRepeated { try rejectPause(in: context.fetchViewForUpdate()) }
         try connect(to: others)
-        for host in others where try !isRepeated && test("test -e \(paths.clusterFile)", on: host) {
-            throw CommandError(
-                "nothing has changed, because \(host) has a cluster \(name) already; choose another "
-                    + "name, or run there: raftctl leave \(name) --undo")
-        }
+        if !isRepeated { try rejectOtherClusters(on: others, than: []) }
         if context.arguments.has(.fromKeepalived) {
             try takeOverFromKeepalived(&initialization, on: others, isRepeated: isRepeated)
         } else if !isRepeated {
@@ -42,8 +34,7 @@ extension Rollout {
     private func takeOverFromKeepalived(
         _ initialization: inout Initialization, on others: [String], isRepeated: Bool
     ) throws {
-        let service = initialization.request.service
-        for host in others { try examineKeepalived(on: host, for: service) }
+        try examineKeepalived(on: others, for: initialization)
         let restorations = try others.flatMap { try commandsToRestore(Keepalived.unit, on: $0) }
         var note = RolloutNote(goal: "init")
         // A rollout that was killed may have stopped keepalived on some machines.
@@ -64,7 +55,7 @@ extension Rollout {
             }
         } catch {
             guard hasStopped, !isRepeated, !isDryRun else {
-                throw (error as? Failure)?.error ?? error
+                throw error
             }
             let problems = attempt(note.restorations.filter { others.contains($0.host ?? "") })
             if problems.isEmpty { try removeNote() }
@@ -78,15 +69,26 @@ extension Rollout {
         try removeNote()
     }
 
-    private func examineKeepalived(on host: String, for service: ServiceDefinition) throws {
+    /// Throws one error for all machines, if keepalived could not be replaced on another one.
+    private func examineKeepalived(on others: [String], for initialization: Initialization) throws {
+        let service = initialization.request.service
         let words = ["raftctl", Keepalived.examinationCommand, name] + service.raftdArguments
-        let result = try query(
-            RolloutCommand(host: host, text: words.map(\.shellQuoted).joined(separator: " ")))
-        guard result.hasSucceeded else {
-            throw CommandError(
-                "keepalived cannot be replaced on \(host) yet:", details: result.outputLines)
+        let text = words.map(\.shellQuoted).joined(separator: " ")
+        var problems: [String] = []
+        for host in others {
+            let result = try query(RolloutCommand(host: host, text: text))
+            passOnWarnings(of: result, on: host)
+            if !result.hasSucceeded {
+                problems += ["On \(host):"] + result.outputLines.map { "  \($0)" }
+            }
         }
-        passOnWarnings(of: result, on: host)
+        guard !problems.isEmpty else { return }
+        do {
+            try initialization.examineKeepalived()
+        } catch let own as CommandError {
+            problems += ["On this machine:"] + ([own.description] + own.details).map { "  \($0)" }
+        }
+        throw CommandError("keepalived cannot be replaced yet", details: problems)
     }
 }
 
@@ -98,9 +100,8 @@ extension Keepalived {
 
     static func examine(_ arguments: [String], _ console: Console) throws -> ExitStatus {
         let installation = try Installation(arguments.first ?? "", for: "init", isDryRun: true)
-        let keepalived = Keepalived(installation: installation)
-        try keepalived.confirmCanBeRetired()
-        try keepalived.rejectLosses(for: ServiceDefinition(Array(arguments.dropFirst())), console)
+        let service = try ServiceDefinition(Array(arguments.dropFirst()))
+        try Keepalived(installation: installation).confirmCanBeReplaced(by: service, console)
         return .done
     }
 }

@@ -20,24 +20,19 @@ extension Rollout {
             return report(["\(name) is removed from all machines."])
         }
         if let ownHost {
-            try shrink(to: ownHost, note)
-            note.removedHosts = (note.removedHosts + (savedNote?.removedHosts ?? [])).distinct
+            note = try shrink(to: ownHost, note)
         } else {
             try connect(to: [], optionally: note.removedHosts)
             try save(note)
         }
-        do {
-            try removeFromAllMachines(note.removedHosts.filter(canReach))
-        } catch let failure as Failure {
-            throw failure.error
+        try removeFromAllMachines(note)
+        if !isDryRun, unreachable.isEmpty {
+            try FileUtilities.makeReadableDirectory(paths.everywhereMarker.parentDirectory)
+            try FileUtilities.installFile([], at: paths.everywhereMarker, permissions: 0o600)
         }
-        try save(RolloutNote(goal: note.goal, removedHosts: unreachable.map(\.host)))
         let enabling = isToKeepalived ? " && systemctl enable --now keepalived" : ""
-        try rejectUnreachableMachines(needing: "raftctl leave \(name) --undo --force\(enabling)")
+        try finish(note, needing: "raftctl leave \(name) --undo --force\(enabling)")
         guard !isDryRun else { return report([CommandContext.endOfDryRun]) }
-        try FileUtilities.makeReadableDirectory(paths.everywhereMarker.parentDirectory)
-        try FileUtilities.installFile([], at: paths.everywhereMarker, permissions: 0o600)
-        try removeNote()
         report(["\(name) is removed from all machines."])
     }
 
@@ -48,17 +43,15 @@ extension Rollout {
     private func inspectThisMachine() throws -> (note: RolloutNote?, ownHost: String?) {
         let installation = try Installation(name, for: "leave", isDryRun: isDryRun)
         let state = installation.installedState
-        let prefix = "leave "
-        let saved = savedNote.flatMap { $0.goal.hasPrefix(prefix) ? $0 : nil }
-        guard let clusterID = state.clusterIDs.first, let owner = state.owner,
-            state.hasConfiguration
-        else {
-            if saved != nil { return (saved, nil) }
-            if !state.hasConfiguration, FileUtilities.exists(paths.everywhereMarker) {
+        let goal = "leave"
+        guard !state.clusterIDs.isEmpty, let owner = state.owner, state.hasConfiguration else {
+            if let saved = savedNote, saved.goal == goal { return (saved, nil) }
+            let markers =
+                [paths.everywhereMarker] + (isToKeepalived ? [paths.keepalivedMarker] : [])
+            if !state.hasConfiguration, markers.allSatisfy(FileUtilities.exists) {
                 return (nil, nil)
             }
-            throw CommandError(
-                "this machine is no member of a cluster \(name); run this on a member")
+            throw CommandError("this machine has no cluster \(name); run this on a member")
         }
         let view = try context.fetchViewForUpdate()
         try rejectPause(in: view)
@@ -66,58 +59,66 @@ extension Rollout {
         guard members.contains(owner), let ownHost = view.address(of: owner)?.host else {
             throw CommandError("this machine is no member of \(name); run this on a member")
         }
-        if isToKeepalived { try installation.confirmKeepalivedCouldTakeOver() }
-        // The id keeps a note from acting on a later cluster with the same name.
-        let goal = "\(prefix)\(clusterID)"
-        var note = saved.flatMap { $0.goal == goal ? $0 : nil } ?? RolloutNote(goal: goal)
+        if isToKeepalived { try confirmKeepalivedCouldTakeOver(installation) }
+        var note = RolloutNote(goal: goal, state)
+        // An unfinished update may also know of machines that still have the cluster.
+        let earlier = savedNote(of: state)?.removedHosts ?? []
         let others = view.peers.filter { $0.id != owner }.map(\.peer.address.host)
-        note.removedHosts = (note.removedHosts + others).distinct
+        note.removedHosts = (earlier + others).distinct
         // A drained peer would not take the service over.
         if view.report(of: owner)?.isDrained == true { note.drainedPeers = [owner] }
         return (note, members == [owner] ? nil : ownHost)
     }
 
-    private func shrink(to ownHost: String, _ note: RolloutNote) throws {
+    private func shrink(to ownHost: String, _ note: RolloutNote) throws -> RolloutNote {
         let words = ["update", name, ownHost] + (isDryRun ? [Flag.dryRun.name] : [])
-        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else { return }
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else { return note }
         var shrinking = try CommandContext(arguments, context.console)
         shrinking.configurationPath = paths.clusterFile
-        try UpdateRollout(self, shrinking, within: note).run()
+        var steps = try beginUpdate(shrinking, within: note)
+        try steps.run()
+        return steps.note
     }
 
-    private func removeFromAllMachines(_ others: [String]) throws {
-        let hasCluster = "test -e \(paths.clusterFile) || test -e \(paths.note)"
+    private func removeFromAllMachines(_ note: RolloutNote) throws {
+        let others = note.removedHosts.filter(canReach)
         let undo = "raftctl leave \(name) --undo"
         // A machine that was down may not have learned that it is no member.
-        var commands = try others.filter { try test(hasCluster, on: $0) }.map {
+        var commands = try others.filter { try hasCluster(note.clusterIDs, on: $0) }.map {
             RolloutCommand(host: $0, text: "\(undo) --force")
         }
-        if try isToKeepalived || test(hasCluster, on: nil) {
+        if isToKeepalived || [paths.clusterFile, paths.note].contains(where: FileUtilities.exists) {
             let flags = context.arguments.reconstructedArguments(for: [.toKeepalived, .forceLeave])
             commands.append(
                 RolloutCommand(text: ([undo] + flags).joined(separator: " "), showsOutput: true))
         }
-        if isToKeepalived {
-            let isConfigured = "test -s /etc/keepalived/keepalived.conf && command -v keepalived"
-            // keepalived finds some mistakes in its file only after it has started.
-            let start =
-                "systemctl enable --now keepalived && sleep 1 && systemctl is-active keepalived"
-            commands += try others.filter { try test(isConfigured, on: $0) }.map {
-                RolloutCommand(host: $0, text: start)
-            }
+        let spares = isToKeepalived ? try others.filter(hasKeepalived) : []
+        // keepalived finds some mistakes in its file only after it has started.
+        let start = "systemctl enable --now keepalived && sleep 1 && systemctl is-active keepalived"
+        try run(commands + spares.map { RolloutCommand(host: $0, text: start) })
+        for host in others where isToKeepalived && !spares.contains(host) {
+            report([
+                "\(host) has no keepalived with \(Self.keepalivedFile), so none is started there."
+            ])
         }
-        try run(commands)
     }
-}
 
-extension Installation {
+    private static let keepalivedFile = "/etc/keepalived/keepalived.conf"
+
+    private func hasKeepalived(on host: String) throws -> Bool {
+        try test("test -s \(Self.keepalivedFile) && command -v keepalived", on: host)
+    }
+
     /// Throws if it is clear before the cluster shrinks that keepalived could not take over.
-    fileprivate func confirmKeepalivedCouldTakeOver() throws {
-        guard try !serviceToRestore().options.addresses.isEmpty else {
-            throw CommandError("\(paths.name) has no floating address that keepalived could take")
+    private func confirmKeepalivedCouldTakeOver(_ installation: Installation) throws {
+        guard try !installation.serviceToRestore().options.addresses.isEmpty else {
+            throw CommandError("\(name) has no floating address that keepalived could take")
         }
-        guard try unitFileKind(of: Keepalived.unit) != .unavailable else {
+        guard try installation.unitFileKind(of: Keepalived.unit) != .unavailable else {
             throw CommandError(Keepalived.missingUnitProblem)
+        }
+        guard try test("test -s \(Self.keepalivedFile)", on: nil) else {
+            throw CommandError("\(Self.keepalivedFile) is missing or empty, so raft stays")
         }
     }
 }

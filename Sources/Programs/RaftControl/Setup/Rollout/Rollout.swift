@@ -23,12 +23,12 @@ extension Flag {
 final class Rollout {
     /// A step that has not succeeded, together with those that were to follow it.
     struct Failure: Error {
-        let reason: String
+        var reason: String
         var output: [String] = []
-        let remaining: [RolloutCommand]
+        var remaining: [RolloutCommand] = []
 
-        /// Whether the command has run to its end, so that the failure says something of the change.
-        var isConclusive = false
+        /// Whether the cause is the new options, rather than a connection or an interruption.
+        var blamesOptions = false
 
         /// The error for the operator, which names the steps that remain.
         var error: CommandError {
@@ -45,15 +45,30 @@ final class Rollout {
     let context: CommandContext
     let interruptions: InterruptionMonitor
     private var connections: [String?: MachineConnection] = [:]
+    private var reportedLines: Set<String> = []
 
     /// The machines that the rollout does without, each with the reason.
     private(set) var unreachable: [(host: String, reason: String)] = []
 
+    /// Whether the warnings of other machines are shown, which they are not for options that return.
+    var passesOnWarnings = true
+
     var name: String { paths.name }
     var isDryRun: Bool { context.isDryRun }
 
-    /// Takes this machine's rollout lock.
-    init(_ baseContext: CommandContext, for command: String) throws {
+    /// Takes this machine's rollout lock, and does the work of a command.
+    static func run(
+        _ command: String, in context: CommandContext, _ work: (Rollout) throws -> Void
+    ) throws -> ExitStatus {
+        do {
+            try work(Rollout(context, for: command))
+        } catch let failure as Failure {
+            throw failure.error
+        }
+        return .done
+    }
+
+    private init(_ baseContext: CommandContext, for command: String) throws {
         paths = SetupPaths(name: try baseContext.arguments.instanceName())
         try Installation.requireRootAndSystemd(for: command)
         var context = baseContext
@@ -135,25 +150,22 @@ final class Rollout {
 
     /// Runs commands in their order, or only lists them in a dry run.
     ///
-    /// `before` and `after` get the index of each command, and may throw a `Failure` without steps.
+    /// `wrapper` gets the index of each command and a closure that runs it, and may throw a `Failure`.
     ///
     /// - Throws: `Failure`, at the first command that fails, or after Ctrl-C.
     func run(
-        _ commands: [RolloutCommand], before: (Int) throws -> Void = { _ in },
-        after: (Int) throws -> Void = { _ in }
+        _ commands: [RolloutCommand],
+        wrapper: (_ index: Int, _ perform: () throws -> Void) throws -> Void = { try $1() }
     ) throws {
         for (index, command) in commands.enumerated() {
             do {
                 if interruptions.isInterrupted {
-                    throw Failure(reason: "the rollout was interrupted", remaining: [])
+                    throw Failure(reason: "the rollout was interrupted")
                 }
-                if !isDryRun { try before(index) }
-                try perform(command)
-                if !isDryRun { try after(index) }
-            } catch let failure as Failure {
-                throw Failure(
-                    reason: failure.reason, output: failure.output,
-                    remaining: Array(commands[index...]), isConclusive: failure.isConclusive)
+                try wrapper(index) { try perform(command) }
+            } catch var failure as Failure {
+                failure.remaining = Array(commands[index...])
+                throw failure
             }
         }
     }
@@ -164,9 +176,16 @@ final class Rollout {
         guard !isDryRun else { return }
         let result = try execute(command)
         guard result.hasSucceeded else {
+            if let host = command.host, result.exit == MachineConnection.sshFailure {
+                throw Failure(
+                    reason: "the connection to \(host) was lost", output: result.outputLines)
+            }
+            let obstacles = [ExitStatus.tryAgain, .systemCallFailed].map {
+                ChildExit.status($0.rawValue)
+            }
             throw Failure(
                 reason: "this step has failed: \(command.line)", output: result.outputLines,
-                remaining: [command], isConclusive: result.exit != MachineConnection.sshFailure)
+                blamesOptions: !obstacles.contains(result.exit))
         }
         passOnWarnings(of: result, on: command.host)
         if command.showsOutput { report(result.outputLines) }
@@ -177,18 +196,18 @@ final class Rollout {
         commands.filter { (try? perform($0)) == nil }.map { "This has failed too: \($0.line)" }
     }
 
-    /// Repeats the lines of another machine that are labelled as warnings.
+    /// Repeats those lines of another machine that are labelled as warnings, and are news.
     func passOnWarnings(of result: CompletedProgram, on host: String?) {
-        guard let host else { return }
+        guard let host, passesOnWarnings else { return }
         let labels = ["Warning: ", "raftctl: warning: "]
-        report(
-            result.outputLines.filter { labels.contains(where: $0.hasPrefix) }.map {
-                "\(host): \($0)"
-            })
+        for line in result.outputLines where labels.contains(where: line.hasPrefix) {
+            if !reportedLines.contains(line) { report(["\(host): \(line)"]) }
+        }
     }
 
     /// Prints progress, which must not mix with the result if that is JSON.
     func report(_ lines: [String]) {
+        reportedLines.formUnion(lines)
         for line in lines {
             if context.isJSON {
                 context.console.printNotice(line)
@@ -200,12 +219,50 @@ final class Rollout {
 
     // MARK: The cluster
 
-    /// Throws if the leader is paused, because a restart or a move would start its service.
-    func rejectPause(in view: ClusterView) throws {
-        guard let leader = view.leaderReport, leader.isPaused else { return }
-        throw CommandError(
+    /// Returns the first view that satisfies a condition, or the last one when the time is up.
+    func awaitView(upTo limit: Duration, where isGood: (ClusterView) -> Bool) throws -> ClusterView
+    {
+        var view = try context.fetchViewForUpdate()
+        _ = try Poll.wait(upTo: limit) {
+            if isGood(view) || interruptions.isInterrupted { return true }
+            view = try context.fetchViewForUpdate()
+            return false
+        }
+        return view
+    }
+
+    /// Returns the reason to stop if the leader is paused, as a restart or a move would start its service.
+    func pauseProblem(in view: ClusterView) -> String? {
+        guard let leader = view.leaderReport, leader.isPaused else { return nil }
+        return
             "\(view.machines.namesJoinedByAnd([leader.id])) is paused; when the work there is done, "
-                + "run raftctl --cluster \(name) resume, and try again")
+            + "run raftctl --cluster \(name) resume, and try again"
+    }
+
+    func rejectPause(in view: ClusterView) throws {
+        if let problem = pauseProblem(in: view) { throw CommandError(problem) }
+    }
+
+    /// Returns whether a machine has files of the cluster with these ids, and not of a namesake.
+    ///
+    /// A cluster that was set up by hand has no ids in its `SetupProgressNote`, or lacks that file.
+    func hasCluster(_ ids: [UInt64], on host: String?) throws -> Bool {
+        let note = try query(RolloutCommand(host: host, text: "cat \(paths.note)"))
+        let known = note.outputLines.compactMap { SetupProgressNote($0.systemBytes) }.first
+        guard let known, !known.clusterIDs.isEmpty else {
+            return try !ids.isEmpty && test("test -e \(paths.clusterFile)", on: host)
+        }
+        return known.clusterIDs.contains(where: ids.contains)
+    }
+
+    /// Throws if a new machine has another cluster of this name, for which `join` would refuse it.
+    func rejectOtherClusters(on hosts: [String], than ids: [UInt64]) throws {
+        for host in hosts
+        where try test("test -e \(paths.clusterFile)", on: host) && !hasCluster(ids, on: host) {
+            throw CommandError(
+                "nothing has changed, because \(host) has another cluster \(name) already; if you "
+                    + "no longer need that one, run there: raftctl leave \(name) --undo")
+        }
     }
 
     /// Returns the lines with which a successful `init` or `update` ends.
@@ -218,13 +275,19 @@ final class Rollout {
         ]
     }
 
-    /// Throws if the rollout has done without a machine, and says what to run there later.
-    func rejectUnreachableMachines(needing command: String) throws {
-        guard !unreachable.isEmpty else { return }
-        let hosts = unreachable.map(\.host).joinedAsList(with: "and")
+    var linesAboutUnreachableMachines: [String] {
+        unreachable.map { "\($0.host) was left out: \($0.reason)" }
+    }
+
+    /// Removes the note, or throws if the rollout has done without a machine that needs `command`.
+    func finish(_ note: RolloutNote, needing command: String) throws {
+        guard !unreachable.isEmpty else { return try removeNote() }
+        let hosts = unreachable.map(\.host)
+        try save(RolloutNote(goal: note.goal, clusterIDs: note.clusterIDs, removedHosts: hosts))
         throw CommandError(
-            "\(isDryRun ? "the rollout would leave out" : "everything is done, except on") \(hosts)",
-            details: unreachable.map { "\($0.host): \($0.reason)" } + [
+            "\(isDryRun ? "the rollout would leave out" : "everything is done, except on") "
+                + hosts.joinedAsList(with: "and"),
+            details: linesAboutUnreachableMachines + [
                 "When such a machine is back, repeat this command, or run there: \(command)"
             ])
     }

@@ -10,11 +10,20 @@ struct RolloutNote: Equatable {
     /// Names the rollout, so that another one ignores this note.
     let goal: String
 
+    /// The ids of the cluster, which tell it from another one with the same name.
+    var clusterIDs: [UInt64] = []
+
     /// The options to restore if the service fails with the new ones, without the key.
     var earlierFiles: SharedClusterFiles?
 
     /// The peers whose health check passed with the earlier options.
     var passingPeers: [NodeID] = []
+
+    /// Whether no other machine could take the service over even with the earlier options.
+    var wasWithoutSuccessor = false
+
+    /// Whether the new options have failed, and the earlier ones are being rolled out.
+    var isRestoring = false
 
     /// The peers that this rollout may have left drained.
     var drainedPeers: [NodeID] = []
@@ -25,9 +34,15 @@ struct RolloutNote: Equatable {
     /// The commands that give units their earlier state again.
     var restorations: [RolloutCommand] = []
 
+    /// Whether the note was saved within the last hour.
+    var isRecent = true
+
     var text: String {
         JSONWriter.objectLine { json in
             json.write(goal, "goal")
+            json.write(clusterIDs, "histories")
+            json.write(wasWithoutSuccessor, "withoutSuccessor")
+            json.write(isRestoring, "restoring")
             json.write(earlierFiles?.clusterFileText, "file")
             json.write(texts: earlierFiles?.service.raftdArguments ?? [], "arguments")
             json.write(passingPeers.map(\.number), "passing")
@@ -40,6 +55,10 @@ struct RolloutNote: Equatable {
 }
 
 extension RolloutNote {
+    init(goal: String, _ state: InstalledClusterState) {
+        self.init(goal: goal, clusterIDs: state.clusterIDs)
+    }
+
     /// Parses a note, and returns `nil` if it is not valid.
     init?(_ bytes: [UInt8]) {
         guard let json = try? JSONParser.parseValue(bytes), let goal = json["goal"]?.text,
@@ -47,11 +66,13 @@ extension RolloutNote {
         else { return nil }
         func peers(_ key: String) -> [NodeID] { json[key]?.numbers?.map { NodeID($0) } ?? [] }
         self.init(
-            goal: goal,
+            goal: goal, clusterIDs: json["histories"]?.numbers ?? [],
             earlierFiles: json["file"]?.text.map {
                 SharedClusterFiles(clusterFileText: $0, service: service)
             },
-            passingPeers: peers("passing"), drainedPeers: peers("drained"),
+            passingPeers: peers("passing"),
+            wasWithoutSuccessor: json["withoutSuccessor"] == .bool(true),
+            isRestoring: json["restoring"] == .bool(true), drainedPeers: peers("drained"),
             removedHosts: json["removed"]?.texts ?? [],
             restorations: zip(json["hosts"]?.texts ?? [], json["restorations"]?.texts ?? []).map {
                 RolloutCommand(host: $0.isEmpty ? nil : $0, text: $1)
@@ -67,8 +88,18 @@ extension SetupPaths {
 extension Rollout {
     /// The note of an earlier rollout that has not finished.
     var savedNote: RolloutNote? {
-        (try? FileUtilities.read(paths.rolloutNote, atMost: Invitation.maximumSize))
-            .flatMap(RolloutNote.init)
+        guard
+            let bytes = try? FileUtilities.read(paths.rolloutNote, atMost: Invitation.maximumSize),
+            var note = RolloutNote(bytes),
+            let time = FileUtilities.modificationTime(of: paths.rolloutNote)
+        else { return nil }
+        note.isRecent = Int(WallClock.millisecondsSince1970 / 1_000) - time < 3_600
+        return note
+    }
+
+    /// Returns `savedNote`, unless it belongs to an earlier cluster with the same name.
+    func savedNote(of state: InstalledClusterState) -> RolloutNote? {
+        savedNote.flatMap { $0.clusterIDs.contains(where: state.clusterIDs.contains) ? $0 : nil }
     }
 
     func save(_ note: RolloutNote) throws {

@@ -15,7 +15,7 @@ internal import RaftWire
 ///    timing needs the order of `restartsForNewTiming` instead.
 /// 4. Wait for the cluster, and run `leave` on the removed machines.
 ///
-/// `RolloutInstructions` turns the steps into shell commands.
+/// `RolloutInstructions` turns the steps into shell commands, and `UpdateSteps` runs those.
 struct RolloutPlan {
     enum Step: Equatable {
         case invite(NodeID)
@@ -124,10 +124,19 @@ struct RolloutPlan {
 
     /// The steps in their order, each of which may run only if all earlier ones have succeeded.
     var steps: [Step] {
-        let changes = changesTiming ? stepsForNewTiming : stepsForSameTiming
-        let finalWait: Step = canBecomeReady ? .waitUntilReady : .waitForLeader
-        return changes + (changes.last == finalWait ? [] : [finalWait])
+        changes(endingWith: canBecomeReady ? .waitUntilReady : .waitForLeader)
             + leavingPeers.map(Step.leave)
+    }
+
+    /// Returns the steps for a caller that must see the cluster ready, and itself runs `leave`.
+    func stepsUntilReady(catchingUp catchUps: [Step]) -> [Step] {
+        guard !catchUps.isEmpty else { return changes(endingWith: .waitUntilReady) }
+        return changes(endingWith: .waitForLeader) + catchUps + [.waitUntilReady]
+    }
+
+    private func changes(endingWith wait: Step) -> [Step] {
+        let changes = changesTiming ? stepsForNewTiming : stepsForSameTiming
+        return changes + (changes.last == wait ? [] : [wait])
     }
 
     /// Returns the steps that bring a silent member up to date once it is back.
