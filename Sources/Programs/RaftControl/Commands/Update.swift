@@ -166,7 +166,10 @@ extension CommandContext {
     ) throws -> ExitStatus {
         try SetupExecutor(installation: installation, context: self).run(update.plan)
         let rollout = update.instructions(in: view)
-        var lines = update.summaryLines(for: rollout.plan, isDryRun: isDryRun)
+        let hasStepsLeft = update.outcome.needsRestart || rollout.plan.hasStepsLeft
+        let unchanged =
+            hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
+        var lines = update.summaryLines(unchanged: [unchanged], isDryRun: isDryRun)
         lines += remainingWorkLines(after: update.outcome, rollout)
         if isDryRun { lines.append(Self.endOfDryRun) }
         return try printSetupResult(update.outcome, lines)

@@ -67,12 +67,10 @@ struct ClusterUpdate {
         )
     }
 
-    /// Returns the lines that say what changes on this machine.
-    func summaryLines(for rollout: RolloutPlan, isDryRun: Bool) -> [String] {
-        let hasStepsLeft = outcome.needsRestart || rollout.hasStepsLeft
-        let unchanged =
-            hasStepsLeft ? "This machine has these settings already." : "Nothing differs."
-        let differences = outcome.isChanged ? outcome.differences : [unchanged]
+    /// Returns the lines that say what changes on this machine, which begin with `unchanged` if nothing
+    /// does.
+    func summaryLines(unchanged: [String], isDryRun: Bool) -> [String] {
+        let differences = outcome.isChanged ? outcome.differences : unchanged
         let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
         let notes = addressUpdate?.notes(cluster: facts.paths.name) ?? []
         return (differences + healthCheckLines + warnings + notes).map(\.printable)

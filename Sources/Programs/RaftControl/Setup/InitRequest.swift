@@ -128,7 +128,7 @@ struct InitRequest {
     /// and wait for the cluster.
     func nextCommands(ownID own: NodeID) -> [RolloutCommand] {
         file.peers.filter { $0.id != own }.map { .invite($0.address.host, to: name) }
-            + [.raftctl("wait --ready", for: name)]
+            + [.waiting("wait --ready", for: name)]
     }
 }
 

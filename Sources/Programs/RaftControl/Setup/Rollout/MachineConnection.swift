@@ -20,6 +20,7 @@ final class MachineConnection {
     static let sshFailure = ChildExit.status(255)
     private static let lockIsTaken = ExitStatus.tryAgain.rawValue
     private static let lockFile = "/run/raftctl-rollout.lock"
+    private static let stepLockFile = "/run/raftctl-step.lock"
     private static let marker = "locked for raftctl "
 
     /// Logs in, takes the lock, and confirms that the machine has a `raftctl` that is new enough.
@@ -81,6 +82,13 @@ final class MachineConnection {
         host.map { Self.ssh($0, text, controlPath, ["ControlMaster=no", "BatchMode=yes"]) } ?? text
     }
 
+    /// Returns a command that runs `text`, and for whose end the next rollout waits.
+    ///
+    /// A step outlives a rollout that is killed, which keeps it from stopping halfway.
+    static func asStep(_ text: String) -> String {
+        "{ flock -s 8 && { \(text); }; } 8>>\(stepLockFile)"
+    }
+
     private static func ssh(_ host: String, _ text: String, _ socket: String, _ options: [String])
         -> String
     {
@@ -99,7 +107,10 @@ final class MachineConnection {
     ///
     /// It waits a moment for the lock, because the last holder may just have been killed.
     private static func lockScript(isLocal: Bool, _ isDryRun: Bool) -> String {
-        let locking = "exec 9>>\(lockFile) || exit; flock -w 2 -E \(lockIsTaken) 9 || exit"
+        let locking =
+            [(lockFile, 9, 2), (stepLockFile, 8, 120)].map { file, number, seconds in
+                "exec \(number)>>\(file) || exit; flock -w \(seconds) -E \(lockIsTaken) \(number) || exit; "
+            }.joined() + "exec 8>&-"
         return [
             "umask 077",
             isLocal ? "version=" : "version=$(raftctl --version) || exit",
@@ -128,7 +139,8 @@ final class MachineConnection {
             case .status(Self.lockIsTaken):
                 throw CommandError(
                     "another rollout is at work on \(host ?? "this machine"), so nothing has "
-                        + "changed; try again when it has finished")
+                        + "changed; try again when it has finished, or 15 s after its machine has died"
+                )
             case .signal, .status(128 + Signal.interrupt.rawValue):
                 throw CommandError("the login was interrupted, so nothing has changed")
             case .status(let status):

@@ -23,8 +23,9 @@ extension Rollout {
             note = try shrink(to: ownHost, note)
         } else {
             try connect(to: [], optionally: note.removedHosts)
-            try save(note)
         }
+        note.removedHosts += try earlierMembers(besides: note)
+        try save(note)
         try removeFromAllMachines(note)
         if !isDryRun, unreachable.isEmpty {
             try FileUtilities.makeReadableDirectory(paths.everywhereMarker.parentDirectory)
@@ -78,6 +79,19 @@ extension Rollout {
         var steps = try beginUpdate(shrinking, within: note)
         try steps.run()
         return steps.note
+    }
+
+    /// Returns the machines that earlier updates have removed, and that still have the cluster's files.
+    ///
+    /// One that does not answer may be gone for good, so it is no reason to fail.
+    private func earlierMembers(besides note: RolloutNote) throws -> [String] {
+        let file = ClusterFileEditor((try? FileUtilities.text(of: paths.clusterFile)) ?? "")
+        return try file.formerPeers.compactMap(\.address?.host).distinct.filter { host in
+            guard !note.removedHosts.contains(host) else { return false }
+            if connectIfPossible(to: host) { return try hasCluster(note.clusterIDs, on: host) }
+            report(["\(host) was a member earlier, and is left out because it cannot be reached."])
+            return false
+        }
     }
 
     private func removeFromAllMachines(_ note: RolloutNote) throws {

@@ -49,7 +49,9 @@ extension Rollout {
         let old = try installation.readSharedFiles()
         let view = try context.fetchViewForUpdate()
         try rejectPause(in: view)
-        let update = try context.checkUpdate(of: old, on: installation, view)
+        var update = try context.checkUpdate(of: old, on: installation, view)
+        // There is no time to act on this guess. If it is right, `join` refuses and names `--move`.
+        update.addressUpdate?.guessedMoves = []
         let plan = update.instructions(in: view).plan
         let saved = savedNote(of: update.facts.installedState)
         let unfinished = outerNote ?? saved.flatMap { $0.isContinued(by: update, plan) ? $0 : nil }
@@ -63,7 +65,7 @@ extension Rollout {
         try save(note)
         try SetupExecutor(installation: installation, context: context).run(update.plan)
         if outerNote == nil || isDryRun {
-            report(update.summaryLines(for: plan, isDryRun: isDryRun))
+            report(update.summaryLines(unchanged: [], isDryRun: isDryRun))
         }
         return UpdateSteps(
             rollout: self, update: update, note: note, awaitsReadiness: outerNote == nil,

@@ -33,9 +33,7 @@ final class Rollout {
         /// The error for the operator, which names the steps that remain.
         var error: CommandError {
             let advice =
-                remaining.isEmpty
-                ? "To finish, repeat this command."
-                : "These steps remain. To finish, repeat this command:"
+                "To finish, repeat the command that you typed.\(remaining.isEmpty ? "" : " These steps remain:")"
             return CommandError(
                 reason, details: output + [advice] + remaining.map { "  \($0.line)" })
         }
@@ -99,6 +97,14 @@ final class Rollout {
             }
             try require([host].filter(required.contains))
         }
+    }
+
+    /// Returns whether a machine that the rollout does not need can be used, and connects to it if so.
+    func connectIfPossible(to host: String) -> Bool {
+        guard connections[host] == nil, canReach(host) else { return canReach(host) }
+        connections[host] = try? MachineConnection(
+            to: host, number: connections.count + unreachable.count, isDryRun: isDryRun)
+        return connections[host] != nil
     }
 
     /// Throws if one of these machines has turned out to be unreachable.
@@ -174,7 +180,9 @@ final class Rollout {
     private func perform(_ command: RolloutCommand) throws {
         report([isDryRun ? "Would run: \(command.line)" : "+ \(command.line)"])
         guard !isDryRun else { return }
-        let result = try execute(command)
+        var step = command
+        if !command.onlyWaits { step.text = MachineConnection.asStep(command.text) }
+        let result = try execute(step)
         guard result.hasSucceeded else {
             if let host = command.host, result.exit == MachineConnection.sshFailure {
                 throw Failure(

@@ -6,10 +6,13 @@ struct RolloutCommand: Equatable {
     var host: String?
 
     /// The command, with its words quoted for the shell of that machine.
-    let text: String
+    var text: String
 
     /// The cluster whose invitation the command reads from this machine, if it reads one.
     var invitingCluster: String?
+
+    /// Whether the command only waits, so that it does no harm beside a later rollout.
+    var onlyWaits = false
 
     /// Whether `Rollout` shows the output of a success too.
     var showsOutput = false
@@ -39,5 +42,12 @@ extension RolloutCommand {
     /// Returns a command of this machine's `raftctl` for a cluster.
     static func raftctl(_ arguments: String, for cluster: String) -> RolloutCommand {
         RolloutCommand(text: "raftctl --cluster \(cluster) \(arguments)")
+    }
+
+    /// Returns a command of this machine's `raftctl` that waits for a cluster.
+    static func waiting(_ arguments: String, for cluster: String) -> RolloutCommand {
+        var command = raftctl(arguments, for: cluster)
+        command.onlyWaits = true
+        return command
     }
 }

@@ -134,7 +134,7 @@ struct RolloutInstructions {
         switch step {
         case .invite(let id):
             .invite(remoteHost(of: id), to: name, flags: isCheckWaived ? [.untriedCheck] : [])
-        case .waitForMembers: .raftctl("members --wait", for: name)
+        case .waitForMembers: .waiting("members --wait", for: name)
         case .recover(let gone):
             .raftctl("recover --gone \(gone.map(host).joined(separator: ","))", for: name)
         case .restart(let id):
@@ -142,8 +142,8 @@ struct RolloutInstructions {
         case .drain(let id): .raftctl("drain \(host(of: id))", for: name)
         case .undrain(let id): .raftctl("undrain \(host(of: id))", for: name)
         case .transfer(let id): .raftctl("transfer --to \(host(of: id))", for: name)
-        case .waitForLeader: .raftctl("wait", for: name)
-        case .waitUntilReady: .raftctl("wait --ready", for: name)
+        case .waitForLeader: .waiting("wait", for: name)
+        case .waitUntilReady: .waiting("wait --ready", for: name)
         case .leave(let id): RolloutCommand(host: remoteHost(of: id), text: "raftctl leave \(name)")
         }
     }

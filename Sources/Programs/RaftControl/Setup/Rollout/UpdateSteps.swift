@@ -120,7 +120,7 @@ struct UpdateSteps {
                 throw Rollout.Failure(
                     reason:
                         "there is no majority, and only you can know that the silent machines are off",
-                    output: ["If they are, run: \(command.line)"])
+                    output: ["If they are, first run: \(command.line)"])
             }
             guard !rollout.isDryRun, let step else { return try perform() }
             try prepare(for: step)
