@@ -181,6 +181,6 @@ extension InitRequest {
     /// The line with which `init --from-keepalived` reports its success.
     var keepalivedSummary: String {
         "raft has taken over \(service.options.addresses.hostList), and keepalived is stopped and "
-            + "disabled here."
+            + "disabled."
     }
 }

@@ -96,6 +96,9 @@ extension Rollout {
 
     private func removeFromAllMachines(_ note: RolloutNote) throws {
         let others = note.removedHosts.filter(canReach)
+        let hadUnits =
+            try Installation(name, for: "leave", isDryRun: true).configuredService?.needsRoot
+            == true
         let undo = "raftctl leave \(name) --undo"
         // A machine that was down may not have learned that it is no member.
         var commands = try others.filter { try hasCluster(note.clusterIDs, on: $0) }.map {
@@ -110,6 +113,11 @@ extension Rollout {
         // keepalived finds some mistakes in its file only after it has started.
         let start = "systemctl enable --now keepalived && sleep 1 && systemctl is-active keepalived"
         try run(commands + spares.map { RolloutCommand(host: $0, text: start) })
+        if hadUnits, !others.isEmpty, !isDryRun {
+            report([
+                "On \(others.joinedAsList(with: "and")), the service stays stopped and disabled."
+            ])
+        }
         for host in others where isToKeepalived && !spares.contains(host) {
             report([
                 "\(host) has no keepalived with \(Self.keepalivedFile), so none is started there."

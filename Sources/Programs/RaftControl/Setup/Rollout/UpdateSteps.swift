@@ -183,9 +183,10 @@ struct UpdateSteps {
         let failing = peers(whoseCheckIs: .failing, in: view)
         guard !failing.isEmpty else { return }
         let names = view.machines.namesJoinedByAnd(failing)
+        let error = failing.compactMap { view.report(of: $0)?.command?.error }.first
         throw Rollout.Failure(
-            reason: "the health check now fails on \(names)",
-            output: [view.verdict.summaryWithCause],
+            reason:
+                "the new health check has failed on \(names)\(error.map { ": it \($0)" } ?? "")",
             blamesOptions: true)
     }
 
