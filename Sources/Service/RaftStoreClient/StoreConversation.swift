@@ -94,6 +94,9 @@ struct StoreConversation: Sendable {
     /// Whether the whole request has been sent, so that the peer might act on it.
     var isRequestSent: Bool { response != nil || nextUnsentIndex == datagrams.count }
 
+    /// Whether a long response has begun to arrive, and some of its pieces are missing.
+    var isResponseIncomplete: Bool { response != nil && (outcome == nil || outcome == .declined) }
+
     /// Whether a majority of the contacted peers refuses to serve this machine.
     var isForbidden: Bool { datagrams.count { $0.refusal == .forbidden } > datagrams.count / 2 }
 

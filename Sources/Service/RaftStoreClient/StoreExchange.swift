@@ -41,6 +41,14 @@ package struct StoreExchange: Sendable {
     /// peers.
     private static let defaultSilenceTimeout = Duration.milliseconds(500)
 
+    /// How long a leader keeps a response for which nobody asks.
+    private static let longestStall = Duration.seconds(5)
+
+    /// How often a long response that breaks off may extend the time limit.
+    ///
+    /// Without a bound, a link that always fails halfway would keep the client busy for ever.
+    private static let maximumExtensions = 3
+
     private let operation: Operation
     private var peerCount: Int
     /// The time at which the exchange gives up.
@@ -48,6 +56,7 @@ package struct StoreExchange: Sendable {
     /// A long request or response may run past this time, as long as its datagrams keep getting
     /// through.
     private var limit: Instant
+    private var extensionCount = 0
     private let timeout: Duration
     private let silenceTimeout: Duration
     private var generator: SplitMix64
@@ -137,7 +146,14 @@ package struct StoreExchange: Sendable {
     ///
     /// The deadline is extended while the peer makes progress. After a long request, a leader that
     /// is working on it gets the whole timeout, however long the request has taken to arrive.
+    ///
+    /// A long response would have to begin again, so it may stall for half the timeout. The other
+    /// half is left for finding the next leader.
     private var conversationDeadline: Instant {
+        if conversation.isResponseIncomplete {
+            let stall = min(max(silenceTimeout, timeout / 2), Self.longestStall)
+            return conversation.lastProgressTime + stall
+        }
         let responseLimit = max(limit, conversation.lastProgressTime + timeout)
         return max(
             silenceDeadline, min(responseLimit, conversation.lastPendingReplyTime + silenceTimeout),
@@ -201,6 +217,10 @@ package struct StoreExchange: Sendable {
             result = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
             leader = nil
+            if conversation.isResponseIncomplete, extensionCount < Self.maximumExtensions {
+                extensionCount += 1
+                limit = max(limit, conversation.lastProgressTime + timeout)
+            }
             // Even a rejection does not prove that the change failed, because the network may
             // deliver another copy once that peer leads.
             if currentRequest.isChange, conversation.isRequestSent { isUndecided = true }

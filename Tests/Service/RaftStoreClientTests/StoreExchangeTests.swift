@@ -138,6 +138,64 @@ struct StoreExchangeTests {
         }
     }
 
+    /// Runs a read with a timeout of 5 s, whose response takes 10 s at one piece in 100 ms.
+    ///
+    /// `leader` returns the peer that answers at a given millisecond. The result says whether the
+    /// response has arrived, when the read has ended, and how often the response has begun.
+    private mutating func readSlowly(from leader: (UInt64) -> Int?) throws
+        -> (isComplete: Bool, end: UInt64, beginnings: Int)
+    {
+        let response = [UInt8](repeating: 0, count: 100 * Limits.pieceBytes)
+        var exchange = StoreExchange(
+            .read(.value(try #require(StoreKey("a")), unless: .zero)), of: 3, leader: nil,
+            timeout: .seconds(5), at: instant(0), using: &generator)
+        var (now, beginnings) = (UInt64(0), 0)
+        var waiting: [PeerQuery.Request] = []
+        while exchange.result == nil, now < 100_000 {
+            let due = exchange.takeDueDatagrams(at: instant(now))
+            waiting += due.filter { new in !waiting.contains { $0.sequence == new.sequence } }
+            now += 100
+            waiting.removeAll { $0.peerIndex != leader(now) }
+            guard !waiting.isEmpty else { continue }
+            let request = waiting.removeFirst()
+            guard case .store(let datagram) = request.query else { continue }
+            var offset = 0
+            if case .response(let start) = datagram.operation {
+                offset = start
+            } else {
+                beginnings += 1
+            }
+            let piece = PayloadPiece(of: response, at: offset)
+            exchange.handle(
+                .reply(
+                    .store(.response(piece)), from: request.peerIndex, sequence: request.sequence),
+                at: instant(now))
+        }
+        return ((try? exchange.result?.get()) != nil, now, beginnings)
+    }
+
+    @Test("a long response goes on after a stall, even if it has outlasted the timeout")
+    mutating func stalledResponse() throws {
+        let read = try readSlowly { (7_000..<8_500).contains($0) ? nil : 1 }
+        #expect(read.isComplete)
+        #expect(read.beginnings == 1)
+    }
+
+    @Test(
+        "the next leader repeats a long response whose sender has died", arguments: [2_000, 7_000])
+    mutating func lostSender(at death: UInt64) throws {
+        let read = try readSlowly { $0 < death ? 1 : $0 < death + 3_500 ? nil : 2 }
+        #expect(read.isComplete)
+        #expect(read.beginnings == 2)
+    }
+
+    @Test("a long response that always breaks off is given up")
+    mutating func brokenResponses() throws {
+        let read = try readSlowly { Int($0 / 6_000 % 3) }
+        #expect(!read.isComplete)
+        #expect(read.end < 40_000)
+    }
+
     @Test("a change keeps its token when the list of peers changes")
     mutating func newPeers() throws {
         var exchange = try change(since: LogIndex(8))
