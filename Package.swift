@@ -347,7 +347,7 @@ let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
         byteModules + [
             "Raft", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer", "RaftService",
-            "RaftVerdict", "RaftExploration", "RaftSimulation",
+            "RaftClient", "RaftVerdict", "RaftExploration", "RaftSimulation",
         ]
     } else if isSet("RAFT_DEBUG") {
         []

@@ -229,10 +229,6 @@ sanitized=(--sanitize=thread --scratch-path .build-tsan "${build_flags[@]}")
 # Only these modules have signal handlers, threads or child processes.
 threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
 
-# These suites only compute texts and verdicts on one thread, which takes minutes with the sanitizer and shows no race.
-without_threads='[.]([A-Za-z]*(Verdict|View)|BackupReader|HeadlineBuilder|Import|Invitation|JoinProgress'
-without_threads+='|LeaderGap|LeaderTimeline|Outage|QueryScheduler|State|StateWording|VerdictDisplay|Watch)Tests/'
-
 sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
 
 sanitized_tests() {
@@ -240,7 +236,8 @@ sanitized_tests() {
         run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel "$@"
 }
 
-sanitized_control_tests() { sanitized_tests --filter ^RaftControlTests --skip "$without_threads"; }
+# raftctl starts threads only for --all.
+sanitized_control_tests() { sanitized_tests --filter '^RaftControlTests[.]MultiClusterTests/'; }
 
 # Tries every planted bug of a module. With RAFT_DEBUG, only the files that a bug changes are compiled again.
 planted_bugs() { RAFT_DEBUG=1 py Tests/Proof/Mutants/run.py "$1"; }
