@@ -90,7 +90,7 @@ extension SetupCommandTests {
                 try preview("--check-command true"),
                 is: """
                     Added: --check-command true
-                    The new health check has passed.
+                    The new health check has passed on this machine.
                     """)
             verify(
                 try preview("--check-command false --untried-check"),

@@ -47,8 +47,8 @@ extension Command {
                 still refuses.
 
                 With --undo --everywhere, leave shrinks the cluster to this machine, and then removes
-                it from all; see raftctl help update. With --to-keepalived, it ends by enabling
-                keepalived on each machine that has a keepalived.conf.
+                it from all; see raftctl help update. If keepalived takes over here, it is then
+                enabled on each other machine that has a keepalived.conf.
 
                 With --to-keepalived, the only member first starts and enables keepalived, and
                 removes the cluster only when keepalived holds every floating address. If it does

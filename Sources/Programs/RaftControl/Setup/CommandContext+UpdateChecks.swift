@@ -107,7 +107,7 @@ extension CommandContext {
             {
                 throw HealthCheckTrial.failedTrialError(failure, remedy: "Correct --check-command")
             }
-            lines = ["The new health check has passed."]
+            lines = ["The new health check has passed on this machine."]
         }
         return lines + [service.healthCheckScopeNotice].compactMap(\.self)
     }

@@ -77,6 +77,7 @@ extension Rollout {
         var shrinking = try CommandContext(arguments, context.console)
         shrinking.configurationPath = paths.clusterFile
         var steps = try beginUpdate(shrinking, within: note)
+        report(["The cluster first shrinks to \(ownHost)."])
         try steps.run()
         return steps.note
     }

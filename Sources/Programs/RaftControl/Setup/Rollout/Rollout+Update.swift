@@ -31,7 +31,7 @@ extension Rollout {
             throw CommandError(
                 "the new options do not work, so every machine has the old ones again",
                 details: [failure.reason] + failure.output.suffix(1) + kept
-                    + linesAboutUnreachableMachines)
+                    + linesAboutUnreachableMachines + ["Fix the cause, and repeat the command."])
         }
         try removeFormerMachines(after: steps)
         try finish(steps.note, needing: "raftctl leave \(name)")
