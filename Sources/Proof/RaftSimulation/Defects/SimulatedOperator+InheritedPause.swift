@@ -71,7 +71,11 @@ extension SimulatedOperator {
     /// Asks for a hand-over just after all followers have lost power, and then starts them again.
     mutating func failHandOver(from host: Int, requestedBy queries: [Query]) {
         let followers = peers.indices.filter { $0 != host }
-        for index in followers { cluster.powerOff(index) }
+        for index in followers {
+            cluster.powerOff(index)
+            // A machine that has been switched off may have been repaired.
+            cluster.serviceHistory.forgetFailure(on: index)
+        }
         for query in queries {
             cluster.sendQuery(query, to: host)
             cluster.run(for: .microseconds(recoveryTimeLimit))
