@@ -38,6 +38,9 @@ extension SimulatedOperator {
     mutating func verifyDrain(of host: Int) {
         guard let scenario = prepareDrain(of: host) else { return }
         let start = now
+        // A spare gets the blame only if the peers have seen the service work here. After a slow
+        // start, that is later than in the `ServiceHistory`.
+        let hasWorkedHere = peers[host].node.host.recentRuns?.lastWorkingPeer == peers[host].id
         guard let outcome = runDrain(of: host, scenario) else { return }
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
         if outcome.ending == .proven { verifyProof(elsewhereThan: host, since: start) }
@@ -53,7 +56,7 @@ extension SimulatedOperator {
         if !outcome.isSuccess, mustSucceed(scenario) {
             cluster.reportViolation("its drain fails, although all machines work", by: host)
         }
-        if outcome.restoredOn == peers[host].id {
+        if hasWorkedHere, outcome.restoredOn == peers[host].id {
             verifyCheckFailsWithoutSpare(for: host, since: start)
         }
     }

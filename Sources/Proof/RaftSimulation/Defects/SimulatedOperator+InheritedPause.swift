@@ -114,6 +114,8 @@ extension SimulatedOperator {
             for index in peers.indices { cluster.powerOff(index) }
             for index in peers.indices where index != host { cluster.startDaemon(index) }
         }
+        // A successor may have failed long before, and the restart of its daemon clears that.
+        if loss != .cutOff { cluster.serviceHistory.forgetFailure(on: host) }
         cluster.run(within: recoveryTimeLimit) { !$0.hasWorkingService(host) }
     }
 

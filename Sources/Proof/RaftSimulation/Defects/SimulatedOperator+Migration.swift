@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftClient
 internal import RaftGuard
 internal import RaftServer
 internal import RaftService
@@ -66,8 +67,11 @@ extension SimulatedOperator {
     private mutating func verifyAdviceRespectsPause() {
         let verdict = fetchView(of: clientFile, isLossy: false).verdict
         for finding in verdict.findings where !verdict.sentence(for: finding).isPostponed {
+            // The drain of a spare moves nothing, and prevents a failback at the end of the pause.
+            let isAboutSpare = !finding.peers.contains { $0 == verdict.view.leaderReport?.id }
+            let harmless = isAboutSpare ? ["resume", "drain"] : ["resume"]
             for case .command(let command) in verdict.sentence(for: finding).remedy.parts
-            where command.program == .raftctl && command.arguments != ["resume"] {
+            where command.program == .raftctl && !harmless.contains(command.arguments[0]) {
                 cluster.reportViolation(
                     "the advice in a migration is: \(verdict.text(of: finding))")
             }
