@@ -22,10 +22,7 @@ extension SimulatedOperator {
     mutating func verifyServiceDespiteDefects() {
         guard hasNoViolations, let host = repairAllMachines() else { return }
         if peers.count > 2, generator.oneIn(4) {
-            let follower = generator.pick(peers.indices.filter { $0 != host })
-            cluster.powerOff(follower)
-            // A machine that has been switched off may have been repaired.
-            cluster.serviceHistory.forgetFailure(on: follower)
+            switchOff(generator.pick(peers.indices.filter { $0 != host }))
         }
         if settings.checksMachines, generator.oneIn(3) {
             verifyOutageIsReported(on: host, despite: generator.pick(ReasonToStay.allCases))
@@ -36,6 +33,12 @@ extension SimulatedOperator {
         } else {
             verifyServiceMovesToWorkingMachine()
         }
+    }
+
+    /// Switches a follower off, after which it counts as untried, because it may have been repaired.
+    mutating func switchOff(_ follower: Int) {
+        cluster.powerOff(follower)
+        cluster.serviceHistory.forgetFailure(on: follower)
     }
 
     /// Repairs, starts and undrains all machines, and returns the one on which a run is then proven.

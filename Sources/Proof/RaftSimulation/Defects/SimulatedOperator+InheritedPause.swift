@@ -71,11 +71,7 @@ extension SimulatedOperator {
     /// Asks for a hand-over just after all followers have lost power, and then starts them again.
     mutating func failHandOver(from host: Int, requestedBy queries: [Query]) {
         let followers = peers.indices.filter { $0 != host }
-        for index in followers {
-            cluster.powerOff(index)
-            // A machine that has been switched off may have been repaired.
-            cluster.serviceHistory.forgetFailure(on: index)
-        }
+        for index in followers { switchOff(index) }
         for query in queries {
             cluster.sendQuery(query, to: host)
             cluster.run(for: .microseconds(recoveryTimeLimit))
@@ -86,7 +82,7 @@ extension SimulatedOperator {
     /// Checks that a peer which has missed `raftctl resume` does not bring the pause back.
     private mutating func verifyResumeIsNotUndone(on leader: Int) {
         let absent = generator.pick(peers.indices.filter { $0 != leader })
-        cluster.powerOff(absent)
+        switchOff(absent)
         cluster.sendQuery(.pause(false), to: leader)
         verifyServiceStarts("the service does not start after a resume")
         cluster.runForAFewSeconds()
