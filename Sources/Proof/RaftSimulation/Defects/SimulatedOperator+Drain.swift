@@ -38,8 +38,9 @@ extension SimulatedOperator {
     mutating func verifyDrain(of host: Int) {
         guard let scenario = prepareDrain(of: host) else { return }
         let start = now
-        // A spare gets the blame only if the peers have seen the service work here. After a slow
-        // start, that is later than in the `ServiceHistory`.
+        // The peers blame a spare only if the service was proven here before. Suppose that a unit
+        // takes 8 s to start, and is drained after 9 s. The `ServiceHistory` counts the required
+        // 2 s from the order to start, but the peers count them from the end of those 8 s.
         let hasWorkedHere = peers[host].node.host.recentRuns?.lastWorkingPeer == peers[host].id
         guard let outcome = runDrain(of: host, scenario) else { return }
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)

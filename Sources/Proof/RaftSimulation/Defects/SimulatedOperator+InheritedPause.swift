@@ -110,7 +110,7 @@ extension SimulatedOperator {
             for index in peers.indices { cluster.powerOff(index) }
             for index in peers.indices where index != host { cluster.startDaemon(index) }
         }
-        // A successor may have failed long before, and the restart of its daemon clears that.
+        // Every other loss ends the daemon, which forgets whether its last run has failed.
         if loss != .cutOff { cluster.serviceHistory.forgetFailure(on: host) }
         cluster.run(within: recoveryTimeLimit) { !$0.hasWorkingService(host) }
     }

@@ -66,12 +66,13 @@ extension SimulatedOperator {
 
     private mutating func verifyAdviceRespectsPause() {
         let verdict = fetchView(of: clientFile, isLossy: false).verdict
+        // The drain of a spare moves nothing, and prevents a failback at the end of the pause.
+        let view = verdict.view
+        let spares = view.members.filter { $0 != view.leaderReport?.id }
+        let harmless = [["resume"]] + spares.map { ["drain", view.machines.argument(for: $0)] }
         for finding in verdict.findings where !verdict.sentence(for: finding).isPostponed {
-            // The drain of a spare moves nothing, and prevents a failback at the end of the pause.
-            let isAboutSpare = !finding.peers.contains { $0 == verdict.view.leaderReport?.id }
-            let harmless = isAboutSpare ? ["resume", "drain"] : ["resume"]
             for case .command(let command) in verdict.sentence(for: finding).remedy.parts
-            where command.program == .raftctl && !harmless.contains(command.arguments[0]) {
+            where command.program == .raftctl && !harmless.contains(command.arguments) {
                 cluster.reportViolation(
                     "the advice in a migration is: \(verdict.text(of: finding))")
             }
