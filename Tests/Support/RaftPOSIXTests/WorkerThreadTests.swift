@@ -22,6 +22,27 @@ struct WorkerThreadTests {
         #expect(answers == (1...20).map { Array(1...$0) })
     }
 
+    @Test("a worker thread leaves a stop signal to the thread that has started it")
+    func signals() async {
+        await #expect(processExitsWith: .success) {
+            // A thread inherits its mask, and the test runner may have blocked signals.
+            var none = sigset_t()
+            unsafe sigemptyset(&none)
+            unsafe pthread_sigmask(SIG_SETMASK, &none, nil)
+            let worker = try WorkerThread(WorkerThreadTests.isBlocked)
+            for number in [SIGTERM, SIGINT] { try worker.submit(number) }
+            worker.finishJobsAndJoin()
+            #expect(try [worker.nextResult(), worker.nextResult()] == [true, true])
+            #expect(!WorkerThreadTests.isBlocked(SIGTERM))
+        }
+    }
+
+    private static func isBlocked(_ number: CInt) -> Bool {
+        var mask = sigset_t()
+        unsafe pthread_sigmask(SIG_BLOCK, nil, &mask)
+        return unsafe sigismember(&mask, number) == 1
+    }
+
     @Test("releasing a worker thread during a job ends it and frees its closure, without a SIGPIPE")
     func end() async {
         await #expect(processExitsWith: .success) {

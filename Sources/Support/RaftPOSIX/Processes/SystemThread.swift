@@ -5,10 +5,24 @@ package final class SystemThread {
     /// The handle of the thread, or `nil` after the thread has been joined.
     private var handle: pthread_t?
 
-    /// Starts a thread that inherits the signal mask of the calling thread.
+    /// Starts a thread with signals blocked, which leaves them to the program's main thread.
+    ///
+    /// Suppose that a disk thread took the SIGTERM of a suspended `raftd`. The event loop could then
+    /// resume before the handler has run, and accept a hand-over although the peer is stopping.
+    ///
+    /// Only the signals that report a crash stay unblocked, in the new thread and in any threads
+    /// that it starts. In particular, a `SIGPIPE` from one of these threads does not kill the
+    /// process.
     ///
     /// - Throws: ``SystemError``, if this process has too many threads.
     init(_ body: @escaping () -> Void) throws(SystemError) {
+        var all = sigset_t()
+        var before = sigset_t()
+        unsafe sigfillset(&all)
+        // A crash must still reach the runtime's handler, which prints the backtrace.
+        for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] { unsafe sigdelset(&all, fault) }
+        unsafe pthread_sigmask(SIG_BLOCK, &all, &before)
+        defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         let box = unsafe Unmanaged.passRetained(CrossThreadBox(body))
         var thread = pthread_t()
         let number = unsafe pthread_create(
@@ -32,31 +46,10 @@ package final class SystemThread {
     /// Waits until the thread has ended.
     func join() { if let handle = handle.take() { pthread_join(handle, nil) } }
 
-    /// Keeps a write to a closed pipe on the calling thread from killing the process.
-    static func blockBrokenPipeSignal() {
-        var signals = sigset_t()
-        unsafe sigemptyset(&signals)
-        unsafe sigaddset(&signals, SIGPIPE)
-        unsafe pthread_sigmask(SIG_BLOCK, &signals, nil)
-    }
-
-    /// Starts a thread with signals blocked.
-    ///
-    /// This is meant for library code, which must leave signal handling to the application.
-    ///
-    /// Only the signals that report a crash stay unblocked, in the new thread and in any threads
-    /// that it starts. In particular, a `SIGPIPE` from one of these threads does not kill the
-    /// process.
+    /// Starts a thread that nobody joins.
     package static func startWithoutSignals(
         _ body: sending @escaping () -> Void
     ) throws(SystemError) {
-        var all = sigset_t()
-        var before = sigset_t()
-        unsafe sigfillset(&all)
-        // A crash must still reach the runtime's handler, which prints the backtrace.
-        for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] { unsafe sigdelset(&all, fault) }
-        unsafe pthread_sigmask(SIG_BLOCK, &all, &before)
-        defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         _ = try SystemThread(body)
     }
 }

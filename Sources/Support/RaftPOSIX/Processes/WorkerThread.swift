@@ -24,8 +24,6 @@ package final class WorkerThread<Job: Sendable, Output: Sendable> {
         jobs = jobPipe.takeWriter()
         results = resultPipe.takeReader()
         thread = try SystemThread {
-            // If the worker is released during a job, the result is written to a closed pipe.
-            SystemThread.blockBrokenPipeSignal()
             while let job: Job = try? CrossThreadBox.receive(from: reader) {
                 guard (try? CrossThreadBox(work(job)).send(to: writer)) != nil else { return }
             }
