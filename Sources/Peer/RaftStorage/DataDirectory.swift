@@ -161,10 +161,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         newDisk: UInt64? = nil
     ) throws(StorageError) -> Self {
         let opener = try DirectoryOpener(path, of: owner, in: files)
-        let isNew = try opener.openAndReadFile(.identity) == nil
-        if isNew { try opener.createFiles() }
-        return try opener.loadDataDirectory(
-            isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
+        if try opener.openAndReadFile(.identity) == nil { try opener.createFiles() }
+        return try opener.loadDataDirectory(keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
     /// Saves a change of the term, the vote, the snapshot or the log, and waits until it is

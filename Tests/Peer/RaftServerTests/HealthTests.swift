@@ -183,10 +183,11 @@ struct HealthTests {
     @Test("at startup, a peer logs its address, its saved state and any repairs")
     func start() {
         var rig = Rig()
-        rig.take(.started(StartupInfo(at: Rig.endpoint(1), repairs: ["made a new data directory"])))
+        rig.take(
+            .started(StartupInfo(at: Rig.endpoint(1), repairs: ["cut off 3 bytes of a write"])))
         #expect(
             rig.log.map(\.message) == [
-                "made a new data directory",
+                "cut off 3 bytes of a write",
                 "listens at 10.0.0.1:7001, one of 3 peers of cluster demo; saved state is at term 4, "
                     + "with no vote and an empty log",
             ])

@@ -90,9 +90,9 @@ struct DirectoryTests {
         #expect(try incarnation() == .milliseconds(300))
     }
 
-    @Test("the creation of the data directory is reported only at the first start")
+    @Test("the creation of a data directory is no repair")
     func made() throws {
-        #expect(try open(DiskImage()) == [.createdDirectory(directory: path)])
+        #expect(try open(DiskImage()) == [])
         #expect(try open(disk([])) == [])
     }
 
@@ -101,10 +101,10 @@ struct DirectoryTests {
         arguments: ["/var/raft-data/demo/0", "raft-data/demo/0", "./raft-data", "raft-data"])
     func durable(path: String) throws {
         let disk = SimulatedDisk()
-        _ = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk)).repairs
+        _ = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk), newDisk: 1)
         var nothing = Choices(0)
         let later = SimulatedFiles(disk: SimulatedDisk(disk.image.afterPowerLoss(&nothing)))
-        #expect(try DataDirectory.open(path, of: owner, in: later).repairs == [])
+        #expect(try DataDirectory.open(path, of: owner, in: later, newDisk: 2).diskID == 1)
     }
 
     @Test(

@@ -49,7 +49,7 @@ final class RealDiskTests {
             let capacity = storage.logCapacity
             let repairs = storage.repairs
             #expect(size == capacity)
-            #expect(repairs == [] || part.startIndex == 0)
+            #expect(repairs == [])
             capacities.insert(capacity)
         }
         #expect(capacities.count == 2, "the file grows once")

@@ -8,7 +8,7 @@ extension DirectoryOpener {
     /// without being on the disk. The last batch of the log and the state are therefore written and
     /// flushed again.
     func loadDataDirectory(
-        isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
+        keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
         let record = try verifyOwnerAndReadMembership()
         try withStorageErrors(directory.flush)
@@ -42,9 +42,7 @@ extension DirectoryOpener {
             // needs.
             try directory.remove(FileName.log.temporaryName)
         }
-        repairs =
-            (isNew ? [.createdDirectory(directory: path)] : []) + repairs
-            + tornWriteRepairNotes(for: recovery)
+        repairs += tornWriteRepairNotes(for: recovery)
         return DataDirectory(
             self, record, state: stateFile, log: logFile, logDamage: nil, repairs: repairs)
     }

@@ -2,9 +2,6 @@
 ///
 /// The daemon logs these notes.
 package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
-    /// No saved state was found, so the directory was initialized and the peer starts empty.
-    case createdDirectory(directory: String)
-
     /// The remains of an interrupted write were removed from the end of the log.
     ///
     /// The peer had not acknowledged those entries.
@@ -16,7 +13,6 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// A one-line message that gives the location and the problem.
     package var description: String {
         switch self {
-        case .createdDirectory(let directory): "\(directory): created a new data directory"
         case .tornTail(let file, let offset, let bytes):
             "\(file), byte \(offset): cut off \(bytes) byte\(bytes == 1 ? "" : "s") of a write "
                 + "that was interrupted"
