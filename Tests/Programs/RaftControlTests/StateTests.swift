@@ -183,8 +183,8 @@ struct StateTests {
                 PeerView(peer: $0, status: .answered($1))
             })
         let lines = view.tableLines(TextPainter(isOn: false))
-        #expect(lines[1].hasSuffix("  \(ElectionCause.timeout)"))
-        #expect(lines[2].hasSuffix("  the previous leader stopped answering"))
+        #expect(lines[1].hasSuffix("elected because \(ElectionCause.timeout)"))
+        #expect(lines[2].hasSuffix("elected because the previous leader stopped answering"))
     }
 
     @Test("colour codes do not change the alignment of the state table")

@@ -253,6 +253,20 @@ struct StateWordingTests {
         #expect(lines[3].hasSuffix("no majority answered the leader"))
     }
 
+    @Test("while the old leader is cut off, no row misleads, and a terminal has no column WHY")
+    func cutLeader() throws {
+        let cut = try view([.leads(4), .follows(1, 4), .follows(nil, 3)]).withModifiedReports {
+            $0.cause = $0.leader == nil ? "lostQuorum" : "timeout"
+            $0.hasLeaderGivenWay = $0.leader == nil
+        }
+        let elected = "peer 1 was elected because no leader was heard for an election timeout"
+        let terminal = cut.tableLines(plain, width: 80)
+        #expect(terminal[0].hasSuffix("LEASE") && terminal[4...5] == ["", elected])
+        let pipe = cut.tableLines(plain)
+        #expect(pipe[0].hasSuffix("WHY") && pipe[2].hasSuffix(elected))
+        #expect(pipe[3].hasSuffix("no majority answered the leader in time"))
+    }
+
     @Test("a row names no leader once its peer has given up on it", arguments: [false, true])
     func lostLeader(isOlderRelease: Bool) throws {
         let lines = try view([.refuses, .follows(1, 4), .refuses]).withModifiedReports {

@@ -9,20 +9,15 @@ extension ClusterView {
     /// Returns the lines that `raftctl state` prints: a table of the peers, followed by the
     /// cluster's health verdict.
     ///
-    /// The table tries to fit into 80 characters, so it omits empty columns. If all peers report
-    /// the same cause for the last election, that cause is printed once below the table instead of
-    /// in a column. If `width` is given, no line is wider than that.
+    /// The table tries to fit into 80 characters, so it omits empty columns. The cause of the last
+    /// election is printed once below the table. Only a pipe gets a column for it instead, if the
+    /// peers report different causes. If `width` is given, no line is wider than that.
     func tableLines(_ paint: TextPainter, width: Int? = nil) -> [String] {
-        // The last column shows the election causes, and is only needed if they differ between
-        // peers.
         let verdict = verdict
-        let columns = StateTableColumn.allColumns(verdict, isTerminal: width != nil).dropLast(
-            electionCauses.count > 1 ? 0 : 1
-        )
-        .filter {
-            column in
-            column.hasValue.map { reports.contains(where: $0) } ?? true
-        }
+        let hasCauseColumn = width == nil && haveDifferentCauses
+        let columns = StateTableColumn.allColumns(verdict, isTerminal: width != nil)
+            .dropLast(hasCauseColumn ? 0 : 1)
+            .filter { column in column.hasValue.map { reports.contains(where: $0) } ?? true }
         var table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.stateTableRow(columns, verdict) }, commands: verdict.commandLines)
@@ -40,7 +35,7 @@ extension ClusterView {
             } else {
                 ""
             }
-        let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
+        let reason = hasCauseColumn ? [] : sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(
                 to: width, keepingWhole: table.commands + [history])
@@ -105,7 +100,7 @@ private struct StateTableColumn: Sendable {
             Self(title: serviceTitle, hasValue: { $0.command != nil }) {
                 .init(verdict.commandColumnText(of: $0), verdict.activityCell(of: $0).colour)
             },
-            Self(title: "WHY") { "\($0.causeDescription ?? "")" },
+            Self(title: "WHY") { "\(verdict.view.causeDescription(of: $0) ?? "")" },
         ]
     }
 }
