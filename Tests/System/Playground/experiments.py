@@ -150,6 +150,14 @@ def the_minoritys_write_is_never_confirmed_and_is_replaced(viewer):
         check("Heal it first" in blocker(viewer, name), f"{name} is disabled during a split")
     viewer.screenshot("split-committed")
 
+    viewer.click("Replay this election")
+    viewer.reads("[role=status]", "^Replay: ")
+    viewer.browser.run("player.pause(); player.toStart()")
+    sentence = viewer.reads("#passage", "The network is split.*")[0]
+    check(all(str(peer) in sentence for peer in minority), sentence)
+    check(viewer.text("#peers").count("minority") == len(minority), "the replay opens with the whole minority")
+    viewer.click("Back to live")
+
     viewer.press("Heal the network")
     viewer.reads("#passage", "entry 2 has replaced x=2. .* its client was never told of success")
     wait(lambda: viewer.text("#peers").count("x=2 was replaced") == len(minority), "the rows say what was replaced")

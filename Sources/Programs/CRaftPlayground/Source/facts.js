@@ -6,7 +6,10 @@
 function eventFacts(recording, event) {
   const { before, after } = event;
   const peer = recording.peers[event.peer];
-  if (event.because === "separated") return { kind: "separated", peer };
+  if (event.because === "separated") {
+    const { split } = recording.experimentRecords.findLast(({ at }) => at <= event.at).experiments;
+    return { kind: "separated", minority: split.minority };
+  }
   if (event.because === "rejoined") return { kind: "rejoined", peer };
   if (isHealthy(before) && !isHealthy(after)) return faultFacts(recording, event);
   if (isHealthy(after) && !isHealthy(before)) return restoreFacts(recording, event);

@@ -126,11 +126,14 @@ class ObservedRecording extends Recording {
 
   observeExperiments(record) {
     this.experimentRecords.push(record);
-    this.peers.forEach((id, peer) => {
-      const state = { isInMinority: isInMinority(record.experiments, id) };
-      if (state.isInMinority === Boolean(this.latestState(peer).isInMinority)) return;
+    // A replay begins at the leader's event. That comes last, so that it shows the whole minority.
+    const leader = leaderByRole(this.latestStates);
+    const lanes = [...this.peers.keys()].sort((one, other) => (one === leader) - (other === leader));
+    for (const peer of lanes) {
+      const state = { isInMinority: isInMinority(record.experiments, this.peers[peer]) };
+      if (state.isInMinority === Boolean(this.latestState(peer).isInMinority)) continue;
       this.append({ peer, at: record.at, because: state.isInMinority ? "separated" : "rejoined", state });
-    });
+    }
   }
 
   /** Adds a reply to the tally of the candidate that receives it. */

@@ -85,8 +85,8 @@ const FAULT_SENTENCES = {
   "preVote"),
   resumed: ({ peer, fault, term }) => explanation(`Peer ${peer} ${describeRepair(fault)}, in term ${term}. The peers `
     + "that it can reach know of no later term.", "respond"),
-  separated: ({ peer }) => explanation(`The network is split. Peer ${peer} is in the minority, so its datagrams `
-    + "no longer reach the majority.", "timeout"),
+  separated: ({ minority }) => explanation("The network is split. The datagrams of the minority, "
+    + `${peerNames(minority)}, no longer reach the majority.`, "timeout"),
   rejoined: ({ peer }) => explanation(`The network is healed, so peer ${peer} is no longer in a minority.`, "respond"),
   silent: ({ peer }) => explanation(`Peer ${peer} does not answer.`),
   reported: ({ peer, role, term }) => explanation(`Peer ${peer} reports that it is a ${role} in term ${term}.`),
