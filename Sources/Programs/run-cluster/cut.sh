@@ -5,7 +5,7 @@
 cut_file=$run_dir/cut
 
 cut_network() {
-    local name side=()
+    local name id side=() reconnected=()
     lock
     load_cluster
     require_raftctl
@@ -15,8 +15,14 @@ cut_network() {
         is_one_of "$peer" "${side[@]}" || side+=("$peer")
     done
     ((${#side[@]} < size)) || usage_error "cut separates the named peers from the others, so leave at least one out"
+    for id in $(ids_on_side cut); do
+        is_one_of "$id" "${side[@]}" || reconnected+=("$id")
+    done
     save_cut "${side[@]}"
     describe_cut
+    if ((${#reconnected[@]} > 0)); then
+        print_line "$(peers_are "${reconnected[@]}") connected again, because this cut replaces the last one."
+    fi
 }
 
 heal() {
@@ -87,9 +93,13 @@ update_cut() {
 
 # Prints who is cut off, if anybody is.
 describe_cut() {
-    local side subject
+    local side
     mapfile -t side < <(ids_on_side cut)
     ((${#side[@]} > 0)) || return 0
-    if ((${#side[@]} == 1)); then subject="Peer ${side[0]} is"; else subject="Peers $(comma_separated "${side[@]}") are"; fi
-    print_line "$subject cut off from the others; $script heal ends that."
+    print_line "$(peers_are "${side[@]}") cut off from the others; $script heal ends that."
+}
+
+# Prints the beginning of a sentence about the given peers, such as "Peer 1 is".
+peers_are() {
+    if (($# == 1)); then print_line "Peer $1 is"; else print_line "Peers $(comma_separated "$@") are"; fi
 }

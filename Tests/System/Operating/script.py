@@ -448,7 +448,7 @@ def a_cut_replaces_the_last_one_follows_a_resize_and_ends_with_a_stop(checkout):
     await_cut(checkout, [1, 2])
     wait(lambda: "pre-vote got 2 of 5 votes" in checkout.script("logs"), "the minority talks among itself", 30)
     check(checkout.script("resize", 3, status=1).endswith(" heal\n"), "peers 1, 2 and 3 would have no leader")
-    checkout.script("cut", 5)
+    check("Peers 1, 2 are connected again" in checkout.script("cut", 5), "a second cut says what it ends")
     await_cut(checkout, [5])
     check("The cut has ended" in checkout.script("resize", 3), "the peer that was cut off has left")
     checkout.script("cut", 3)

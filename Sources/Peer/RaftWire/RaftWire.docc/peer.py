@@ -129,7 +129,7 @@ class Peer:
             self.socket.settimeout(max(self.deadline - time.monotonic(), 0.001))
             try:
                 data, source = self.socket.recvfrom(1200)
-            except TimeoutError:
+            except socket.timeout:  # Before Python 3.10, this is no TimeoutError.
                 continue
             self.handle(json.loads(data), source)
 
