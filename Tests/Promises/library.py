@@ -66,13 +66,17 @@ func cancelWhenGracefulShutdown(_ operation: @Sendable @escaping () async throws
 enum UnixSignal { case sigterm }
 struct Logger {
     let label: String
-    func info(_ message: String) {}
+    enum Level: String { case info }
+    func log(level: Level, _ message: String) {}
 }
 struct ServiceGroup {
     let services: [any Service], gracefulShutdownSignals: [UnixSignal], logger: Logger
     func run() async throws {}
 }
 """
+
+# Runs the page's test as a program, because a test target takes longer to build.
+RUN_TESTS = "import Testing\nawait Testing.__swiftPMEntryPoint(passing: .init()) as Never\n"
 
 
 def write(path, text):
@@ -93,17 +97,16 @@ def algorithm_example():
 
 
 def examples():
-    """The source of each example in the documentation, by the name of its program."""
+    """The files of each example in the documentation, by the name of its program."""
     page = read(f"{TOP}/Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md")
-    election, group, work, counter, jobs = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)
-    check(counter.count("\n") <= 30, "the counter has more than 30 lines")
+    election, group, jobs, scheduler, test = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)
+    test_on_free_ports = re.sub(r'"127.0.0.1:710(\d)"', r"CommandLine.arguments[\1]", test)
     return {
-        "algorithm": algorithm_example()[0],
-        "counter": counter,
-        "election": WORK + election,
-        "group": WORK + re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE,
-        "jobs": WORK + jobs,
-        "work": WORK + work,
+        "algorithm": {"main": algorithm_example()[0]},
+        "election": {"main": WORK + election},
+        "group": {"main": WORK + re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE},
+        "scheduler": {"main": scheduler, "Jobs": jobs, "Neighbour": NEIGHBOUR},
+        "trio": {"main": RUN_TESTS, "Jobs": jobs, "Test": test_on_free_ports},
     }
 
 
@@ -119,9 +122,9 @@ def build(place):
     sources = examples()
     write(f"{package}/Package.swift", OWN.format(
         url=f"{place}/raft.git", commit=commit, examples=json.dumps(list(sources)), earlier=json.dumps(list(EARLIER))))
-    for name, source in sources.items():
-        write(f"{package}/Sources/{name}/main.swift", source)
-    write(f"{package}/Sources/counter/Neighbour.swift", NEIGHBOUR)
+    for name, files in sources.items():
+        for file, source in files.items():
+            write(f"{package}/Sources/{name}/{file}.swift", source)
     for name, path in EARLIER.items():
         write(f"{package}/Sources/{name}/program.swift", read(path))
     subprocess.run(
@@ -145,48 +148,63 @@ def programs_print_their_lines(programs):
         output = output_of(f"{programs}/{name}")
         check(output == line + "\n", f"{name} prints: {output}")
         print(f"{name} prints its line")
+    # The program fails unless it finds a test, and that test passes.
+    output_of(f"{programs}/trio")
 
 
-class Counters(Cluster):
-    """Three counters in place of raftd, which all print into one file."""
+class Schedulers(Cluster):
+    """Three schedulers in place of raftd, which all print into one file."""
 
     def start_peer(self, id, *flags):
+        # Five long jobs fill the log enough for a snapshot. After a restart, short ones save time.
+        text = "hello" if id in self.peers else "x" * 120_000
         with open(self.path("output"), "ab") as output:
-            self.peers[id] = subprocess.Popen(
-                ["stdbuf", "-oL", self.raftd, str(id)], cwd=self.directory, stdout=output, stderr=output)
+            self.peers[id] = subprocess.Popen([self.raftd, str(id), text], cwd=self.directory, stdout=output, stderr=output)
 
-    def counts(self):
-        """The peer, the term and the count of each line."""
-        lines = re.findall(r"^peer (\d), term (\d+): (\d+)\n", self.read("output"), re.MULTILINE)
+    def runs(self):
+        """The peer, the job and the fencing token of each run."""
+        lines = re.findall(r"peer (\d), job (\d+), fencing token (\d+):", self.read("output"))
         return [tuple(map(int, line)) for line in lines]
 
     def insist(self, *words):
         """Repeats a command of raftctl, which fails until a restarted peer has caught up."""
         wait(lambda: self.attempt(1, *words, "--timeout", "10s", stderr=subprocess.DEVNULL)[0] == 0, words, 60, 0.1)
 
-    def next_counter(self, other_than=None):
-        seen = len(self.counts())
-        return wait(lambda: [line for line in self.counts()[seen:] if line[0] != other_than], "a count", 60)[0][0]
+    def next_runner(self, other_than=None):
+        seen = len(self.runs())
+        return wait(lambda: [run for run in self.runs()[seen:] if run[0] != other_than], "a job", 60)[0][0]
+
+    def count_snapshots(self):
+        _, metrics = self.attempt(1, "metrics", "--timeout", "10s", stderr=subprocess.DEVNULL)
+        return len(re.findall(r"^raft_snapshot_bytes\S* [1-9]", metrics, re.MULTILINE))
 
 
-def counts_on(cluster):
-    first = cluster.next_counter()
-    cluster.kill(first)
-    second = cluster.next_counter(other_than=first)
-    cluster.start_peer(first)
-    cluster.insist("transfer", "--to", str(first))
-    wait(lambda: cluster.next_counter(other_than=second) == first, "the restarted peer counts")
-    cluster.insist("drain", str(first))
-    cluster.next_counter(other_than=first)
-    _, terms, counts = zip(*cluster.counts())
-    check(list(terms) == sorted(terms) and len(set(terms)) >= 4, f"the terms are {terms}")
-    check(list(counts) == sorted(set(counts)), f"the counts are {counts}")
+def runs_every_job(cluster):
+    wait(lambda: cluster.count_snapshots() == len(IDS), "a snapshot on every peer", 120)
+    # After this rolling restart, every peer has a state that was restored from a snapshot.
+    for id in IDS:
+        cluster.kill(id)
+        cluster.start_peer(id)
+        cluster.insist("wait", "--ready")
+    leader = cluster.next_runner()
+    cluster.kill(leader)
+    cluster.next_runner(other_than=leader)
+    cluster.start_peer(leader)
+    cluster.insist("transfer", "--to", str(leader))
+    wait(lambda: cluster.next_runner() == leader, "the restarted peer runs a job")
+    cluster.insist("drain", str(leader))
+    cluster.next_runner(other_than=leader)
+    runs = cluster.runs()
+    peers, jobs, tokens = zip(*runs)
+    check(list(jobs) == sorted(jobs) and set(jobs) == set(range(1, jobs[-1] + 1)), f"a job is skipped: {runs}")
+    check(list(tokens) == sorted(tokens) and len(set(tokens)) >= 4, f"the fencing tokens do not rise: {runs}")
+    check(len(set(zip(peers, tokens))) == len(set(tokens)), f"two peers share a fencing token: {runs}")
 
 
 def answers_raftctl(cluster):
     cluster.insist("state")
     metrics = cluster.control("metrics", "--timeout", "20s")
-    check(all(f'raft_term{{cluster="counter",peer="{id}"}}' in metrics for id in IDS), metrics)
+    check(all(f'raft_term{{cluster="jobs",peer="{id}"}}' in metrics for id in IDS), metrics)
     refused = cluster.attempt(1, "put", "a", "1", "--timeout", "20s", stderr=subprocess.STDOUT)
     check(refused[0] != 0 and "have no store: they run the library" in refused[1], refused)
 
@@ -196,7 +214,7 @@ def main():
         if sys.argv[1] == "--build":
             built = build(place)
             os.makedirs(sys.argv[2], exist_ok=True)
-            for name in ("algorithm", "counter", *EARLIER):
+            for name in ("algorithm", "scheduler", "trio", *EARLIER):
                 shutil.copy(f"{built}/{name}", sys.argv[2])
             return
         raftctl = sys.argv[1]
@@ -204,11 +222,11 @@ def main():
         programs_print_their_lines(programs)
         write(f"{place}/cluster.key", subprocess.check_output([raftctl, "keygen"], text=True))
         os.chmod(f"{place}/cluster.key", 0o600)
-        with Counters(f"{programs}/counter", raftctl, "counter", keyFile=f"{place}/cluster.key",
-                      electionTimeoutMilliseconds=[1000, 2000]) as cluster:
-            for test in (counts_on, answers_raftctl):
+        with Schedulers(f"{programs}/scheduler", raftctl, "jobs", keyFile=f"{place}/cluster.key",
+                        electionTimeoutMilliseconds=[1000, 2000]) as cluster:
+            for test in (runs_every_job, answers_raftctl):
                 test(cluster)
-                print(f"the counter {test.__name__.replace('_', ' ')}")
+                print(f"the scheduler {test.__name__.replace('_', ' ')}")
 
 
 if __name__ == "__main__":

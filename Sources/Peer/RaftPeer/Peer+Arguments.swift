@@ -6,7 +6,7 @@ internal import RaftJSON
 internal import RaftPOSIX
 
 /// A state machine without any state, for peers that only elect a leader.
-public struct EmptyStateMachine: StateMachine {
+public struct EmptyStateMachine: StateMachine, Hashable {
     /// A dummy property that gives the type a nonzero size.
     ///
     /// The thread sanitizer occasionally crashes when generic code passes an empty value around.
@@ -54,7 +54,7 @@ extension Peer {
         _ machine: Machine = EmptyStateMachine(), cluster: String, peers: [NodeID: String],
         id: NodeID, dataDirectory: String, listen: String? = nil, keys: [String]? = nil,
         electionTimeout: Duration = .seconds(3), bootstrap: Bool? = nil,
-        log: (@Sendable (String) -> Void)? = nil
+        log: (@Sendable (PeerLogLine) -> Void)? = nil
     ) throws {
         let acceptsUnsigned = keys == []
         let keys = keys ?? []

@@ -18,6 +18,7 @@ internal import RaftStorage
 ///
 /// - change the replicated state with ``propose(_:)``;
 /// - read the state with ``read(_:)`` on the leader, or with ``readLocally(_:)`` on any peer;
+/// - react to changes of the state with ``watch(_:)``;
 /// - run work on only one peer at a time with ``lead(_:)`` or ``run(leading:)``;
 /// - follow the changes of leader with ``statuses``.
 ///
@@ -28,7 +29,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     private let mailbox: Mailbox
     private let stateMachineThread: StateMachineThread
     private let listenAddress: PeerAddress?
-    private let log: (@Sendable (String) -> Void)?
+    private let log: (@Sendable (PeerLogLine) -> Void)?
     private let readFiles: @Sendable () throws -> ReloadedFiles
 
     /// Creates a peer from a configuration file.
@@ -52,7 +53,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   address.
     public convenience init(
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
-        listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
+        listen: String? = nil, keyFile: String? = nil, log: (@Sendable (PeerLogLine) -> Void)? = nil
     ) throws {
         let cluster = try PeerError.wrappingErrors {
             let file = try ClusterConfiguration.load(
@@ -179,6 +180,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
             }
         } catch {
             mailbox.close()
+            stateMachineThread.stop {}
             throw PeerError.failed("\(error)")
         }
         try await end.value { _ = mailbox.post(.input(.stop)) }
@@ -241,6 +243,34 @@ public final class Peer<Machine: StateMachine>: Sendable {
         await withCheckedContinuation { continuation in
             stateMachineThread.readLocally {
                 continuation.resume(returning: body(Self.downcast($0)))
+            }
+        }
+    }
+
+    /// Returns a stream with the present value of `body`, and each later value that differs from
+    /// the one before it.
+    ///
+    /// Like ``readLocally(_:)``, `body` reads this peer's copy of the state machine, on the state
+    /// machine's thread. It runs when you ask for the next value, and again after each batch of
+    /// commands or restored snapshot, until its result differs. So a slow reader skips to the newest
+    /// value, and never gets one that is older than its own last proposal.
+    ///
+    /// A follower learns of a commit with the leader's next message, which can take one heartbeat
+    /// interval. All watches of a peer together yield about 10,000 values a second at most.
+    ///
+    /// The stream is for one reader. It ends when that task is cancelled, or the peer has stopped.
+    public func watch<Value: Equatable & Sendable>(
+        _ body: @escaping @Sendable (Machine) -> Value
+    ) -> AsyncStream<Value> {
+        let previous = Locked(Value?.none)
+        return AsyncStream { [stateMachineThread] in
+            await stateMachineThread.firstResult { machine -> Value? in
+                let value = body(Self.downcast(machine))
+                return previous.withLock { previous in
+                    guard previous != .some(value) else { return nil }
+                    previous = value
+                    return value
+                }
             }
         }
     }

@@ -12,7 +12,7 @@ internal import RaftStorage
 /// touches the state machine, but queues jobs for the `StateMachineThread`.
 struct PeerThread: Host, ~Copyable {
     typealias HostedServer = LibraryServer
-    typealias Log = @Sendable (String) -> Void
+    typealias Log = @Sendable (PeerLogLine) -> Void
 
     private var peerIO: PeerIO
     private let mailbox: Mailbox
@@ -171,7 +171,7 @@ struct PeerThread: Host, ~Copyable {
     mutating func write(_ lines: [LogLine]) {
         guard let log else { return }
         for line in lines where line.level <= logLevel {
-            log("\(line.level.rawValue) peer \(id): \(line.message)")
+            log(PeerLogLine(level: line.level, message: line.message, peer: id))
         }
     }
 

@@ -12,11 +12,13 @@ internal import RaftServer
 /// calls of `readLocally`. Jobs run in order. Local reads normally go first, but must not starve
 /// the jobs. So reads have to wait once they have used 10 ms more than the jobs have. For example,
 /// after a local read of 50 ms, waiting jobs run for about 40 ms before the next local read starts.
+/// A watch is a local read that is repeated after each batch of jobs that changes the state.
 ///
 /// This class is not generic, because the runtime would have to look up type metadata for every
 /// command.
 final class StateMachineThread: Sendable {
     typealias Reader = @Sendable (Result<any StateMachine, PeerError>) -> Void
+    typealias LocalReader = @Sendable (any StateMachine) -> Void
 
     enum Job: Sendable {
         /// A job that the server has requested.
@@ -26,6 +28,13 @@ final class StateMachineThread: Sendable {
         case server(StateMachineJob, Promise<[UInt8]>? = nil)
         case read(Reader)
         case call(@Sendable () -> Void)
+
+        fileprivate var changesState: Bool {
+            switch self {
+            case .server(.apply, _), .server(.restore, _): true
+            default: false
+            }
+        }
 
         /// Discards a job without using the state machine, because the peer is stopping.
         ///
@@ -49,9 +58,35 @@ final class StateMachineThread: Sendable {
 
         /// The pending calls of `readLocally`, which may run before the queued jobs because they
         /// accept an outdated state.
-        var localReaders: ArraySlice<@Sendable (any StateMachine) -> Void> = []
+        var localReaders: ArraySlice<LocalReader> = []
+
+        /// The watches whose task has asked for the next value, and that wait for `admissionTime`.
+        var newWatches: [LocalReader] = []
+        var admissionTime = Instant.zero
+
+        /// The local reads that wait for a change of the state, by the identity of their promise.
+        var watches: [ObjectIdentifier: LocalReader] = [:]
         var activity: StateMachineActivity? = StateMachineActivity()
+        var hasPeerStopped = false
         var isReleased = false
+
+        /// Queues the new watches, but at most 10,000 a second.
+        ///
+        /// Waking a hundred tasks after every command would take longer than replicating it. So
+        /// such tasks get a value every 10 ms, and skip the values in between.
+        mutating func admitNewWatches() {
+            guard !newWatches.isEmpty, case let now = Instant.now, now >= admissionTime else {
+                return
+            }
+            admissionTime = now + .microseconds(100 * newWatches.count)
+            localReaders += newWatches
+            newWatches = []
+        }
+
+        mutating func queueWatches() {
+            localReaders += watches.values
+            watches.removeAll(keepingCapacity: true)
+        }
     }
 
     private let state: Locked<JobQueueState>
@@ -84,18 +119,53 @@ final class StateMachineThread: Sendable {
     var activity: StateMachineActivity? { state.withLock { $0.activity } }
 
     func enqueue(_ jobs: [Job]) {
-        state.withLock { $0.jobs += jobs }
+        state.withLock { [state] in
+            $0.jobs += jobs
+            guard jobs.contains(where: \.changesState) else { return }
+            $0.jobs.append(.call { state.withLock { $0.queueWatches() } })
+        }
         wakeup.wake()
     }
 
-    func readLocally(_ reader: @escaping @Sendable (any StateMachine) -> Void) {
+    func readLocally(_ reader: @escaping LocalReader) {
         state.withLock { $0.localReaders.append(reader) }
         wakeup.wake()
     }
 
-    /// Abandons all queued jobs, and calls `body` on the thread once the current job has finished.
+    /// Calls `check` soon, and again after each change of the state, until it returns a value.
+    ///
+    /// The result is `nil` if the task is cancelled or the peer stops before that.
+    func firstResult<Value: Sendable>(
+        of check: @escaping @Sendable (any StateMachine) -> Value?
+    ) async -> Value? {
+        let result = Promise<Value>()
+        let id = ObjectIdentifier(result)
+        @Sendable func read(_ stateMachine: any StateMachine) {
+            if let value = check(stateMachine) { return result.resolve(.success(value)) }
+            let hasPeerStopped = state.withLock { state in
+                // Nobody would remove the watch of a task that was cancelled during the check.
+                if !state.hasPeerStopped, !result.isResolved { state.watches[id] = read }
+                return state.hasPeerStopped
+            }
+            if hasPeerStopped { result.fail(PeerError.stopped) }
+        }
+        let isFirst = state.withLock { state in
+            state.newWatches.append(read)
+            return state.newWatches.count == 1
+        }
+        if isFirst { wakeup.wake() }
+        return try? await result.value {
+            result.fail(CancellationError())
+            _ = state.withLock { $0.watches.removeValue(forKey: id) }
+        }
+    }
+
+    /// Abandons all queued jobs, ends the watches, and calls `body` on the thread once the current
+    /// job has finished.
     func stop(then body: @escaping @Sendable () -> Void) {
         let dropped = state.withLock { state in
+            state.hasPeerStopped = true
+            state.queueWatches()
             defer { state.jobs = [] }
             return state.jobs
         }
@@ -135,6 +205,7 @@ final class StateMachineThread: Sendable {
             }
             activity.callNumber += 1
             let (reader, job, isReleased) = state.withLock { state in
+                state.admitNewWatches()
                 if state.jobs.isEmpty { excessReadTime = .zero }
                 let mayRead = !state.localReaders.isEmpty && excessReadTime < .milliseconds(10)
                 let reader = mayRead ? state.localReaders.popFirst() : nil
@@ -155,7 +226,8 @@ final class StateMachineThread: Sendable {
                 if let start { excessReadTime = max(.zero, excessReadTime - (Instant.now - start)) }
             } else {
                 if isReleased { return false }
-                wakeup.wait()
+                wakeup.wait(
+                    until: state.withLock { $0.newWatches.isEmpty ? nil : $0.admissionTime })
             }
             return true
         }

@@ -73,16 +73,18 @@ public struct Applier: Hashable, Sendable {
     public mutating func noteSnapshot() { cursor.bytes = 0 }
 
     /// Returns whether two appliers have applied the same entries and have equal state machines.
+    ///
+    /// State machines that are not `Hashable` count as equal.
     public static func == (one: Applier, other: Applier) -> Bool {
         one.lastApplied == other.lastApplied
             && one.cursor.partialCommand == other.cursor.partialCommand
-            && AnyHashable(one.machine) == AnyHashable(other.machine)
+            && one.machine as? AnyHashable == other.machine as? AnyHashable
     }
 
     /// Hashes the state machine and the last applied entry.
     public func hash(into hasher: inout Hasher) {
         hasher.combine(lastApplied)
-        hasher.combine(AnyHashable(machine))
+        hasher.combine(machine as? AnyHashable)
     }
 }
 

@@ -4,7 +4,7 @@
 ///
 /// A state machine must be deterministic. It must not depend on a clock, on random numbers, or on
 /// settings that differ between peers.
-public protocol StateMachine: Hashable, Sendable {
+public protocol StateMachine: Sendable {
     /// Restores the state from a snapshot, or fails if the bytes are not a valid snapshot.
     init?(snapshot: [UInt8])
 

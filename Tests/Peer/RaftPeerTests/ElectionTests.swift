@@ -116,7 +116,7 @@ struct ElectionTests {
         let peer = try Peer(
             cluster: "jobs", peers: [1: address], id: 1, dataDirectory: directory,
             keys: [Self.key + "\n"],
-            log: { [lines = trio.lines] line in lines.withLock { $0.append(line) } })
+            log: { [lines = trio.lines] line in lines.withLock { $0.append(line.description) } })
         let isWorking = Locked(false)
         let run = Task {
             try await peer.run(leading: { _ in

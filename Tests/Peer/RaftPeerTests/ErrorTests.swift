@@ -75,7 +75,7 @@ struct ErrorTests {
         let peer = try Peer(
             Tally(), configuration: trio.configuration, id: id,
             dataDirectory: trio.cluster.directory.file("data")
-        ) { line in lines.withLock { $0.append(line) } }
+        ) { line in lines.withLock { $0.append(line.description) } }
         let run = Task { try await peer.run() }
         let own = trio.cluster[id].address
         let peers = #"{"id":1,"address":"\#(own)"},{"id":2,"address":"[::1]:\#(own.port)"}"#

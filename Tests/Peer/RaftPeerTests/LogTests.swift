@@ -1,4 +1,7 @@
+import Raft
+import RaftPOSIX
 import RaftPeer
+import RaftTesting
 import Testing
 
 private struct UsageError: Error, CustomStringConvertible {
@@ -14,6 +17,24 @@ struct LogTests {
             try await waitUntil("a failure") { trio.hasLogged("the work has failed") }
             #expect(trio.hasLogged(UsageError().description))
         }
+    }
+
+    @Test("a line has its level as a value, and its description adds the level and the peer")
+    func level() async throws {
+        let trio = try Trio(count: 1)
+        let lines = Locked([PeerLogLine]())
+        let peer = try Peer(
+            Tally(), configuration: trio.configuration, id: 1,
+            dataDirectory: trio.cluster.directory.file("data"),
+            log: { line in lines.withLock { $0.append(line) } })
+        let run = Task { try await peer.run(leading: { _ in }) }
+        let line = try await eventually("a warning about the work") {
+            lines.withLock { $0.first { $0.message.hasPrefix("the work has returned") } }
+        }
+        run.cancel()
+        try await run.value
+        #expect(line.level == .warning)
+        #expect("\(line)" == "warning peer 1: \(line.message)")
     }
 
     @Test("a new cluster warns of its fencing token, and names no variable of raftd")

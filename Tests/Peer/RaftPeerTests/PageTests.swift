@@ -4,17 +4,20 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-/// The example state machine from the documentation.
-///
-/// A test checks that the documentation shows the same code.
+// The example from the documentation. A test checks that the documentation shows the same code.
+struct Job: Codable, Equatable {
+    let client: String
+    let number: Int
+    let text: String
+}
+
 struct Jobs: StateMachine, Codable {
-    struct Command: Codable {
-        let client: String
-        let number: Int
-        let job: String
+    enum Command: Codable {
+        case add(Job)
+        case finish(Job)
     }
 
-    var queue: [String] = []
+    var queue: [Job] = []
     var lastNumbers: [String: Int] = [:]
 
     init() {}
@@ -25,19 +28,23 @@ struct Jobs: StateMachine, Codable {
         self = saved
     }
     mutating func apply(_ bytes: [UInt8], at position: LogPosition) -> [UInt8] {
-        guard let command = try? JSONDecoder().decode(Command.self, from: Data(bytes)) else {
-            fatalError("cannot read the command at index \(position.index)")
+        switch try? JSONDecoder().decode(Command.self, from: Data(bytes)) {
+        case .add(let job):
+            guard job.number > lastNumbers[job.client, default: 0] else { break }
+            lastNumbers[job.client] = job.number
+            queue.append(job)
+        case .finish(let job): queue.removeAll { $0 == job }
+        case nil: fatalError("cannot read the command at index \(position.index)")
         }
-        guard command.number > lastNumbers[command.client, default: 0] else { return [] }
-        lastNumbers[command.client] = command.number
-        queue.append(command.job)
         return []
     }
     func snapshot() -> [UInt8] { Array((try? JSONEncoder().encode(self)) ?? Data()) }
 }
 
-func add(_ command: Jobs.Command, through peer: Peer<Jobs>) async throws {
-    try await peer.propose(Array(JSONEncoder().encode(command)))
+extension Peer<Jobs> {
+    func submit(_ command: Jobs.Command) async throws {
+        try await propose(Array(JSONEncoder().encode(command)))
+    }
 }
 
 @Suite("The documentation's example of Codable commands", .limited)
@@ -48,7 +55,7 @@ struct PageTests {
         let page = try String(
             contentsOfFile: top + "Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md", encoding: .utf8
         )
-        let example = try #require(page.firstMatch(of: /(?s)\n(struct Jobs.*?)```/)).1
+        let example = try #require(page.firstMatch(of: /(?s)\n(struct Job:.*?)```/)).1
         #expect(try String(contentsOfFile: #filePath, encoding: .utf8).contains(example))
     }
 
@@ -73,11 +80,11 @@ struct PageTests {
             for (client, number, job) in [
                 ("a", 1, "x"), ("a", 1, "x"), ("b", 1, "y"), ("a", 2, "z"),
             ] {
-                try await add(Jobs.Command(client: client, number: number, job: job), through: peer)
+                try await peer.submit(.add(Job(client: client, number: number, text: job)))
             }
             let jobs = try await peer.read { $0 }
-            #expect(jobs.queue == ["x", "y", "z"])
-            #expect(Jobs(snapshot: jobs.snapshot()) == jobs)
+            #expect(jobs.queue.map(\.text) == ["x", "y", "z"])
+            #expect(Jobs(snapshot: jobs.snapshot())?.queue == jobs.queue)
         }
     }
 }

@@ -29,10 +29,6 @@ private final class CountingClass: StateMachine {
         saving.pass()
         return Array("\(count.withLock { $0 })".utf8)
     }
-
-    static func == (one: CountingClass, other: CountingClass) -> Bool { one === other }
-
-    func hash(into hasher: inout Hasher) {}
 }
 
 /// A state machine that detects when its value has been copied, as a copy-on-write collection does.

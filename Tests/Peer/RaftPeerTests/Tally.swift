@@ -60,7 +60,7 @@ extension Tally {
 }
 
 /// Blocks the threads that call `pass()` until the test opens the gate, and counts their calls.
-final class Gate: Hashable, Sendable {
+final class Gate: Sendable {
     private let state: Locked<(admitted: Int, arrivals: Int)>
 
     /// Creates a gate that lets the given number of calls pass.
@@ -83,8 +83,4 @@ final class Gate: Hashable, Sendable {
     func waitForArrivals(_ count: Int) async throws {
         try await waitUntil("\(count) calls at the gate") { arrivals >= count }
     }
-
-    static func == (one: Gate, other: Gate) -> Bool { one === other }
-
-    func hash(into hasher: inout Hasher) {}
 }

@@ -62,7 +62,7 @@ final class Trio {
             machine, configuration: configuration, id: id,
             dataDirectory: cluster.directory.file("data-\(id)")
         ) { [lines, logGates] line in
-            lines.withLock { $0.append(line) }
+            lines.withLock { $0.append(line.description) }
             logGates.withLock { $0[id] }?.pass()
         }
     }

@@ -61,12 +61,6 @@ struct RigStateMachine: StateMachine {
     }
 
     func snapshot() -> [UInt8] { base.snapshot() }
-
-    static func == (one: Self, other: Self) -> Bool {
-        AnyHashable(one.base) == AnyHashable(other.base)
-    }
-
-    func hash(into hasher: inout Hasher) { hasher.combine(AnyHashable(base)) }
 }
 
 /// A state machine that concatenates its commands.

@@ -71,7 +71,7 @@ struct Program {
             try Peer(
                 Text(), cluster: "texts", peers: addresses, id: id, dataDirectory: "texts-\(id)",
                 listen: address, keys: [key], electionTimeout: .seconds(1), bootstrap: true,
-                log: { (_: String) in })
+                log: { _ = "\($0)" })
         }
         let runs = peers.map { peer in
             Task {

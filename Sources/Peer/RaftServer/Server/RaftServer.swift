@@ -30,7 +30,7 @@ internal import RaftWire
 /// 6. When the vote is on the disk, the host calls ``EventLoop/endWrite(_:at:)``. `GroupCommit`
 ///    releases the actions, and the host sends the reply (`Effect.perform`).
 @usableFromInline
-package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
+package struct RaftServer<Machine: StateMachine>: Sendable {
     package internal(set) var settings: ServerSettings
     package internal(set) var node: RaftNode
     package internal(set) var digest: ConfigurationDigest
@@ -455,3 +455,6 @@ package struct WallClockReading: Hashable, Sendable {
         date + .milliseconds((instant - readTime).milliseconds)
     }
 }
+
+extension RaftServer: Equatable where Machine: Equatable {}
+extension RaftServer: Hashable where Machine: Hashable {}

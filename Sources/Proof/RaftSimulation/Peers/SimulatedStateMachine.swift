@@ -49,7 +49,7 @@ enum SimulatedStateMachine: StoreProvider {
 }
 
 /// A simple state machine that keeps the last command's index and a digest of all commands.
-struct Ledger: StateMachine {
+struct Ledger: StateMachine, Hashable {
     /// The log index of the last applied command.
     private(set) var lastIndex: UInt64 = 0
 

@@ -6,7 +6,7 @@ internal import RaftWire
 /// A state machine that may contain the key-value store.
 ///
 /// The simulator also runs a state machine that does not.
-package protocol StoreProvider: StateMachine {
+package protocol StoreProvider: StateMachine, Hashable {
     /// The key-value store, or `nil` if this state machine has none.
     var store: Store? { get }
 }

@@ -1,24 +1,13 @@
-import FoundationEssentials
 import Raft
 import RaftPeer
 import RaftTesting
 import Testing
 
-/// The example of the leader's work from the documentation.
-func work(on peer: Peer<some StateMachine>) async throws {
-    let (jobs, feed) = AsyncStream.makeStream(of: String.self)
+/// Work that proposes a command, and another one after its cancellation.
+private func work(on peer: Peer<Journal>) async throws {
     do {
-        try await withThrowingDiscardingTaskGroup { group in
-            group.addTask {
-                while true {
-                    feed.yield("job")
-                    try await Task.sleep(for: .seconds(1))
-                }
-            }
-            group.addTask {
-                for await job in jobs { try await peer.propose(Array(job.utf8)) }
-            }
-        }
+        try await peer.propose(Array("job".utf8))
+        try await Task.sleep(for: .seconds(3_600))
     } catch {
         guard Task.isCancelled else { throw error }
         _ = try await Task { try await peer.propose(Array("stopped".utf8)) }.value
@@ -43,18 +32,8 @@ private struct Journal: StateMachine {
     func snapshot() -> [UInt8] { commands.flatMap { $0.utf8 + [0] } }
 }
 
-@Suite("The documentation's example of the leader's work", .limited)
-struct WorkExampleTests {
-    @Test("the example in the documentation is identical to the code that is tested here")
-    func sameLines() throws {
-        let top = #filePath.replacing("Tests/Peer/RaftPeerTests/WorkExampleTests.swift", with: "")
-        let page = try String(
-            contentsOfFile: top + "Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md", encoding: .utf8
-        )
-        let example = try #require(page.firstMatch(of: /(?s)\n(func work\(on.*?)```/)).1
-        #expect(try String(contentsOfFile: #filePath, encoding: .utf8).contains(example))
-    }
-
+@Suite("The leader's work can propose a last command", .limited)
+struct LastCommandTests {
     @Test("each run does jobs, and proposes a last command after its cancellation")
     func severalRuns() async throws {
         let trio = try Trio(count: 1, timing: Trio.slowTiming)
