@@ -1,9 +1,33 @@
-public import Raft
+internal import Raft
 
 /// A line of a peer's log.
 public struct PeerLogLine: Hashable, Sendable, CustomStringConvertible {
-    /// The severity of a line, which is `error`, `warning`, `info` or `debug`.
-    public typealias Level = LogLevel
+    /// The severity of a line, in ascending order, so that `level >= .warning` includes errors.
+    public enum Level: String, Comparable, Sendable {
+        case debug, info, warning, error
+
+        /// Returns whether the first level is less severe than the second.
+        public static func < (one: Level, other: Level) -> Bool { one.rank < other.rank }
+
+        private var rank: Int {
+            switch self {
+            case .debug: 0
+            case .info: 1
+            case .warning: 2
+            case .error: 3
+            }
+        }
+
+        init(_ level: LogLevel) {
+            self =
+                switch level {
+                case .debug: .debug
+                case .info: .info
+                case .warning: .warning
+                case .error: .error
+                }
+        }
+    }
 
     /// The severity of this line.
     public let level: Level

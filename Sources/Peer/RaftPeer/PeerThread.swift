@@ -171,7 +171,7 @@ struct PeerThread: Host, ~Copyable {
     mutating func write(_ lines: [LogLine]) {
         guard let log else { return }
         for line in lines where line.level <= logLevel {
-            log(PeerLogLine(level: line.level, message: line.message, peer: id))
+            log(PeerLogLine(level: .init(line.level), message: line.message, peer: id))
         }
     }
 

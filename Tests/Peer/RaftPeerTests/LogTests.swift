@@ -34,6 +34,10 @@ struct LogTests {
         run.cancel()
         try await run.value
         #expect(line.level == .warning)
+        #expect(
+            [.debug, .info, .warning, .error].map { line.level < $0 } == [
+                false, false, false, true,
+            ])
         #expect("\(line)" == "warning peer 1: \(line.message)")
     }
 
