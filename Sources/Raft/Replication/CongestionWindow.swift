@@ -179,12 +179,27 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Returns how much queueing delay is tolerated before the window shrinks, in microseconds.
     ///
     /// A heartbeat can be somewhat late without endangering the leader's lease. The result is a
-    /// third of that slack, but at least 4 ms and normally at most 30 ms. On a long route, the
-    /// upper bound is the `base` round trip instead. Jitter grows with distance, and must not be
-    /// mistaken for a queue.
+    /// third of that slack, but at least 4 ms and normally at most 30 ms. Jitter must not be
+    /// mistaken for a queue, so the upper bound rises to the `base` round trip of a long route, or
+    /// to ``toleratedJitter(_:)``.
     package static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
-        let slack = timing.renewalWindow - timing.heartbeatPeriod
-        return min(max((slack.microseconds - base) / 3, 4_000), max(base, longRoute))
+        let upperBound = max(base, longRoute, toleratedJitter(timing))
+        return min(max((heartbeatSlack(timing) - base) / 3, 4_000), upperBound)
+    }
+
+    /// Returns the delay that is too short to matter to the lease, in microseconds.
+    ///
+    /// A mobile network may deliver one reply after 40 ms and the next after 100 ms, with nothing
+    /// queued. With an election timeout of 3 s, the window can ignore most of that. With 300 ms it
+    /// cannot, because even waiting for a few more samples lets a real queue grow until the lease
+    /// ends. With a higher limit, the queue of a narrow link would make clients repeat requests.
+    package static func toleratedJitter(_ timing: Timing) -> Int64 {
+        min(heartbeatSlack(timing) / 20, 50_000)
+    }
+
+    /// Returns how late a heartbeat may be without endangering the lease, in microseconds.
+    private static func heartbeatSlack(_ timing: Timing) -> Int64 {
+        (timing.renewalWindow - timing.heartbeatPeriod).microseconds
     }
 
     /// Records that a datagram was lost.

@@ -40,8 +40,10 @@ package struct ClientLink: Sendable {
     /// flight.
     private static let cautiousDeliveries = 512
 
-    /// The delay above which a reply has met a queue, and not just a busy processor.
-    private static let shortestQueue = Duration.milliseconds(20)
+    /// The longest queueing delay that a burst may cause with any timing, in microseconds.
+    ///
+    /// A datagram that waited any longer would be sent again, which wastes a narrow link.
+    private static let longestQueue: Int64 = 50_000
 
     /// The upper limit for the round-trip time that is added to each retry interval.
     ///
@@ -49,7 +51,7 @@ package struct ClientLink: Sendable {
     /// up.
     private static let longestRoundTrip = Duration.milliseconds(200)
 
-    private let clusterTiming: Timing
+    private var clusterTiming: Timing
     private var window = CongestionWindow(initialSize: smallestBurst)
     private var isWindowFull = false
 
@@ -75,12 +77,13 @@ package struct ClientLink: Sendable {
     /// would overshoot by so much that the leader loses its lease.
     private var hasSeenQueue = false
 
-    /// Creates an unknown link to a cluster whose file has this timing.
-    ///
-    /// The peers may run with another timing than the client's file has, so the file can only make
-    /// the client more careful than the default timing does.
-    package init(_ timing: Timing = Timing()) {
-        clusterTiming = timing.heartbeatSlack < Timing().heartbeatSlack ? timing : Timing()
+    /// Creates an unknown link to a cluster with this timing.
+    package init(_ timing: Timing = Timing()) { clusterTiming = timing }
+
+    /// Switches to a timing that tolerates more delay, so that an earlier queue may have been jitter.
+    mutating func relax(to timing: Timing) {
+        clusterTiming = timing
+        hasSeenQueue = false
     }
 
     /// The link after a pause or a change of the leader, when its speed is no longer known.
@@ -113,7 +116,13 @@ package struct ClientLink: Sendable {
 
     /// The queueing delay that the client may cause, in microseconds.
     private var toleratedDelay: Int64 {
-        CongestionWindow.toleratedQueueDelay(beyond: baseRoundTrip?.microseconds ?? 0, timing)
+        let base = baseRoundTrip?.microseconds ?? 0
+        return min(CongestionWindow.toleratedQueueDelay(beyond: base, timing), Self.longestQueue)
+    }
+
+    /// The delay above which a reply has met a queue, and not just a busy processor or jitter.
+    private var shortestQueue: Duration {
+        .microseconds(max(20_000, CongestionWindow.toleratedJitter(timing)))
     }
 
     /// The timing from which the tolerated delay follows.
@@ -166,7 +175,7 @@ package struct ClientLink: Sendable {
         deliveredSinceLoss += 1
         justifyBurst(passing: backlog.count, in: now - backlog.oldestSendTime - base)
         window.recordRoundTrip(roundTrip)
-        if copy == .only, roundTrip - base > Self.shortestQueue { hasSeenQueue = true }
+        if copy == .only, roundTrip - base > shortestQueue { hasSeenQueue = true }
         // Replies are often read together. Each of them lets a full window grow, and not only the
         // first.
         window.recordDelivery(
@@ -192,9 +201,4 @@ package struct ClientLink: Sendable {
         let fitting = Int(Int64(count - 1) * toleratedDelay / max(1, time.microseconds))
         justifiedBurst = max(justifiedBurst ?? 0, min(fitting, count * 2))
     }
-}
-
-extension Timing {
-    /// How late a heartbeat may be before a follower's election timeout can expire.
-    fileprivate var heartbeatSlack: Duration { electionTimeout.lowerBound - heartbeatInterval }
 }

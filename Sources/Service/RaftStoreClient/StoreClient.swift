@@ -32,6 +32,7 @@ package struct StoreClient {
     /// The link to the leader, which is carried over from one request to the next because an import
     /// makes many requests.
     private var link: ClientLink
+    private var confirmation: TimingConfirmation
 
     /// The log position that the last change has revealed, which saves the next one a round trip.
     private var position: LogIndex?
@@ -41,7 +42,9 @@ package struct StoreClient {
     package init(_ client: ClusterClient, timeout: Duration) {
         self.client = client
         self.timeout = timeout
-        link = ClientLink(client.configuration.timing)
+        confirmation = TimingConfirmation(
+            of: client.configuration.timing, client.configuration.digest)
+        link = ClientLink(confirmation.timing)
     }
 
     /// Sends a read-only request to the leader, and returns its response.
@@ -81,6 +84,8 @@ package struct StoreClient {
             for index in exchanges.indices {
                 for request in exchanges[index].takeDueDatagrams(at: .now) {
                     try client.transport.send(request)
+                    guard let query = confirmation.query(after: request) else { continue }
+                    try client.transport.send(query)
                 }
             }
             let open = exchanges.indices.filter { exchanges[$0].result == nil }
@@ -91,6 +96,11 @@ package struct StoreClient {
                 until: deadline, or: interruption.map { [$0.signals] } ?? [],
                 hangUpOf: interruption?.output)
             try interruption?.check()
+            if events.contains(where: { confirmation.isConfirmed(by: $0) }) {
+                for index in exchanges.indices {
+                    exchanges[index].relaxLink(to: confirmation.timing)
+                }
+            }
             for index in open {
                 for event in events { exchanges[index].handle(event, at: .now) }
             }

@@ -51,7 +51,7 @@ struct StoreConversation: Sendable {
 
     /// The link to the leader, which keeps a long request or response from delaying the leader's
     /// heartbeats.
-    private(set) var link: ClientLink
+    var link: ClientLink
 
     /// The outcome of the conversation, or `nil` while it is in progress.
     private(set) var outcome: Outcome?

@@ -115,6 +115,8 @@ package struct StoreExchange: Sendable {
     /// The link to the leader, which the caller can carry over to the next exchange.
     package var link: ClientLink { conversation.link }
 
+    mutating func relaxLink(to timing: Timing) { conversation.link.relax(to: timing) }
+
     /// A recent log position for the token of the next change, or `nil` if the result gives none.
     ///
     /// Any position is safe that was committed before the token was made. But an old one would get

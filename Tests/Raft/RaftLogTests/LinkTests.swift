@@ -8,6 +8,8 @@ import Testing
 struct LinkTests {
     private typealias Network = LinkedCluster.Network
 
+    private static let longTimeout = Timing(shortestTimeout: .seconds(3))
+
     /// Makes peer 1 fall behind a snapshot of the given size, switches to `network`, and returns
     /// the time until peer 1 has the snapshot.
     private func catchUp(bytes: Int, _ cluster: inout LinkedCluster, over network: Network)
@@ -64,6 +66,21 @@ struct LinkTests {
     }
 
     @Test(
+        "with a long election timeout, a leader does not mistake jitter for a queue",
+        arguments: [
+            Network(roundTrip: 40_000, jitter: 30_000, keepsOrder: true),
+            Network(roundTrip: 4_000, jitter: 30_000),
+        ])
+    func unevenLink(uneven: LinkedCluster.Network) {
+        let steady = Network(roundTrip: uneven.roundTrip + uneven.jitter)
+        let totals = [steady, uneven].map { network in
+            var cluster = LinkedCluster(3, network, timing: Self.longTimeout)
+            return (0..<4).map { _ in cluster.commit(153) }.reduce(Duration.zero, +)
+        }
+        #expect(totals[1] < totals[0] * 3)
+    }
+
+    @Test(
         "a leader keeps its lease while large values and a snapshot saturate a slow link", .long,
         arguments: [3, 5],
         [
@@ -84,8 +101,10 @@ struct LinkTests {
     }
 
     /// Commits two batches and two values of 64 KiB, with pauses in which a shaper gains credit.
-    private func leaseMarginOfImport(peers: Int, _ network: Network) -> Duration {
-        var cluster = LinkedCluster(peers, network)
+    private func leaseMarginOfImport(peers: Int, _ network: Network, timing: Timing = Timing())
+        -> Duration
+    {
+        var cluster = LinkedCluster(peers, network, timing: timing)
         for count in [28, 28, 153, 153] {
             cluster.commit(count)
             cluster.run(for: .seconds(1))
@@ -105,6 +124,14 @@ struct LinkTests {
                 roundTrip: roundTrip, kilobitsPerSecond: kilobits, shaperCredit: credit)
             #expect(leaseMarginOfImport(peers: peers, network) > .zero, "\(network)")
         }
+    }
+
+    @Test(
+        "with a long election timeout, a leader keeps its lease behind a slower shaper with more credit",
+        arguments: [3, 5], [0, 64, 256] as [Int64])
+    func shaperWithLongTimeout(peers: Int, kilobytes: Int64) {
+        let network = Network(kilobitsPerSecond: 1_000, shaperCredit: kilobytes * 8_000)
+        #expect(leaseMarginOfImport(peers: peers, network, timing: Self.longTimeout) > .zero)
     }
 
     @Test("a leader that resends into a queue shrinks its window, and keeps its lease")

@@ -9,6 +9,8 @@ struct LinkedCluster {
         var roundTrip: Int64 = 200
         /// The maximum random extra delay of a datagram, which lets later datagrams overtake it.
         var jitter: Int64 = 0
+        /// Whether a delayed datagram holds up the later ones instead, as on a mobile network.
+        var keepsOrder = false
         var kilobitsPerSecond: Int64 = 1_000_000
         /// The longest time that a datagram may wait in the queue before it is dropped.
         var longestQueue: Int64 = 2_000_000
@@ -37,18 +39,21 @@ struct LinkedCluster {
     /// The scheduled events, sorted so that the next event is last.
     private var events: [(at: Instant, peer: Int, event: Event)] = []
     private var linkFree: [Instant]
+    /// When the last datagram arrives, by sender and receiver.
+    private var lastArrivals: [[Instant]]
     private var flushes: [(start: Instant, end: Instant)]
     private var generator: SplitMix64
 
     /// The limits of real datagrams.
     private static let limits = ReplicationLimits(requestBytes: 480, entryBytes: 50)
 
-    init(_ count: Int = 3, _ network: Network, seed: UInt64 = 1) {
+    init(_ count: Int = 3, _ network: Network, timing: Timing = Timing(), seed: UInt64 = 1) {
         self.network = network
         generator = SplitMix64(seed: seed)
         linkFree = Array(repeating: .zero, count: count)
+        lastArrivals = Array(repeating: linkFree, count: count)
         flushes = Array(repeating: (.zero, .zero), count: count)
-        var timing = Timing()
+        var timing = timing
         timing.leaseNotice = .milliseconds(60)
         let membership = Membership((0..<UInt64(count)).map { NodeID($0) })
         for id in membership.members {
@@ -58,7 +63,7 @@ struct LinkedCluster {
             nodes.append(node)
         }
         for peer in 1..<count { handle(.electionCooldown(for: .seconds(1_000)), at: peer) }
-        run(for: .seconds(5)) { $0.nodes[0].lease(at: $0.now) != nil }
+        run(for: .seconds(15)) { $0.nodes[0].lease(at: $0.now) != nil }
         propose(1)
         run(for: .seconds(1))
         minimumLeaseMargin = .seconds(1)
@@ -152,9 +157,14 @@ struct LinkedCluster {
         }
         for _ in 0..<(generator.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
             let delay = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
+            var arrival = max(now, linkFree[link]) + .microseconds(delay)
+            if network.keepsOrder {
+                arrival = max(arrival, lastArrivals[peer][receiver] + .microseconds(1))
+            }
+            lastArrivals[peer][receiver] = arrival
             schedule(
                 .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
-                for: receiver, at: max(now, linkFree[link]) + .microseconds(delay))
+                for: receiver, at: arrival)
         }
     }
 

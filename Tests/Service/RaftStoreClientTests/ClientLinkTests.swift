@@ -11,6 +11,12 @@ private struct Route {
     var datagramTime = Duration.microseconds(20)
     var roundTrip = Duration.milliseconds(80)
 
+    /// The longest random delay that each direction adds to `roundTrip`, in milliseconds.
+    var jitter = 0
+
+    /// Whether a delayed datagram holds up the later ones, as on a mobile network.
+    var keepsOrder = true
+
     /// The longest wait in the queue, beyond which the link drops a datagram.
     var queueLimit = Duration.seconds(9)
 
@@ -26,6 +32,8 @@ private struct Route {
     private(set) var largestBurst = 0
     private var now = instant(1_000)
     private var freeTime = Instant.zero
+    /// When the last datagram reaches the peer, and when its reply reaches the client.
+    private var lastArrivals = [Instant.zero, .zero]
     private var generator = SplitMix64(seed: 7)
 
     /// Sends a request with this many pieces, and returns the time until its response.
@@ -47,6 +55,7 @@ private struct Route {
                     received.count < pieces ? .incomplete : .response(PayloadPiece(of: [1], at: 0))
                 replies.append((time, .reply(.store(reply), from: 0, sequence: request.sequence)))
             }
+            replies.sort { $0.time < $1.time }
             now = now + .milliseconds(2)
             while let first = replies.first, first.time <= now {
                 conversation.handle(replies.removeFirst().event, at: now)
@@ -64,7 +73,15 @@ private struct Route {
         freeTime = max(freeTime, instant(0) + (now - instant(0) - credit)) + datagramTime
         let departure = max(freeTime, now)
         longestQueue = max(longestQueue, departure - now)
-        return departure + roundTrip
+        guard jitter > 0 else { return departure + roundTrip }
+        var time = departure
+        for direction in lastArrivals.indices {
+            time =
+                time + roundTrip / 2 + .milliseconds(Int.random(in: 0...jitter, using: &generator))
+            if keepsOrder { time = max(time, lastArrivals[direction]) }
+            lastArrivals[direction] = time
+        }
+        return time
     }
 
     mutating func rest(for time: Duration) { now = now + time }
@@ -124,9 +141,9 @@ struct ClientLinkTests {
         #expect(time < route.roundTrip * 100)
     }
 
-    @Test("a client with a short election timeout in its file keeps the queue shorter")
+    @Test("the shorter the election timeout in a client's file, the shorter it keeps the queue")
     func timing() {
-        let queues = [200, 300, 3_000].map { (timeout: Int) in
+        let queues = [200, 300, 3_000, 4_000].map { (timeout: Int) in
             var route = Route()
             route.datagramTime = .milliseconds(2)
             route.link = ClientLink(Timing(shortestTimeout: .milliseconds(timeout)))
@@ -134,7 +151,35 @@ struct ClientLinkTests {
             return route.longestQueue
         }
         #expect(queues[0] < queues[1])
-        #expect(queues[2] == queues[1])
+        #expect(queues[1] < queues[2])
+        #expect(queues[3] == queues[2])
+    }
+
+    @Test(
+        "with a long election timeout, a client does not mistake jitter for a queue",
+        arguments: [(40, true), (4, false)])
+    func unevenLink(shortestRoundTrip: Int, keepsOrder: Bool) {
+        var steady = Route()
+        steady.link = ClientLink(Timing(shortestTimeout: .seconds(3)))
+        steady.roundTrip = .milliseconds(shortestRoundTrip + 30)
+        var uneven = steady
+        uneven.roundTrip = .milliseconds(shortestRoundTrip)
+        uneven.jitter = 30
+        uneven.keepsOrder = keepsOrder
+        let steadyTime = (0..<6).map { _ in steady.send(pieces: 106) }.reduce(Duration.zero, +)
+        let unevenTime = (0..<6).map { _ in uneven.send(pieces: 106) }.reduce(Duration.zero, +)
+        #expect(unevenTime < steadyTime * 3)
+    }
+
+    @Test("with a long election timeout, no piece waits so long that it is sent twice")
+    func noRetryIntoQueue() {
+        var route = Route()
+        route.link = ClientLink(Timing(shortestTimeout: .seconds(3)))
+        route.datagramTime = .milliseconds(5)
+        route.send(pieces: 19)
+        let sent = route.sent
+        for _ in 0..<4 { route.send(pieces: 106) }
+        #expect(route.sent == sent + 4 * 106)
     }
 
     @Test("a client sends less for a while after a link has dropped datagrams")
