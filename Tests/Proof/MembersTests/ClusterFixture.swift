@@ -83,9 +83,12 @@ final class ClusterFixture {
     }
 
     /// Runs until a condition holds, and returns `false` if the time limit is reached first.
-    func run(upTo limit: Duration = .seconds(10), until isDone: () -> Bool) -> Bool {
+    func run(
+        upTo limit: Duration = .seconds(10), checkingEvery interval: Duration = .milliseconds(10),
+        until isDone: () -> Bool
+    ) -> Bool {
         let end = now + limit
-        while !isDone(), now < end { run(for: .milliseconds(10)) }
+        while !isDone(), now < end { run(for: interval) }
         return isDone()
     }
 

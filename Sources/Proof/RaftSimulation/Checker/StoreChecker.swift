@@ -50,18 +50,21 @@ struct StoreChecker: Sendable {
         let condition =
             operation.expected.map { KeyOperation.Condition.value($0.value) } ?? .anything
         let written: String? = if case .value(let value) = operation.effect { value } else { nil }
+        func recordWrite(until end: Int64?) {
+            for key in [operation.key] + operation.alsoDeleted {
+                histories[key, default: []].append(
+                    .write(written, if: condition, from: start, to: end))
+            }
+        }
         switch outcome {
         case .found(let known):
             histories[operation.key, default: []].append(.read(known.value, from: start, to: end))
             return checkRevisionHasOneValue(known.value, at: known.revision)
         case .done(let revision):
-            histories[operation.key, default: []].append(
-                .write(written, if: condition, from: start, to: end))
+            recordWrite(until: end)
             return revision.map { checkRevisionHasOneValue(written, at: $0) } ?? []
         case .conflict(let found): conflicts.append((operation, found, end))
-        case .unknown where operation.effect != .none:
-            histories[operation.key, default: []].append(
-                .write(written, if: condition, from: start, to: nil))
+        case .unknown where operation.effect != .none: recordWrite(until: nil)
         case .unknown, .refused: break
         }
         return []

@@ -11,7 +11,7 @@ internal import RaftSafetyChecker
 /// local socket. The other clients send datagrams as `raftctl` does. Every operation and its
 /// outcome is passed to the `StoreChecker`, which checks that each key is linearizable.
 struct SimulatedClient: Sendable {
-    /// A read, a write or a deletion of one key.
+    /// A read or a write of one key, or a deletion.
     struct Operation: Hashable {
         let key: StoreKey
         var effect = KeyOperation.Effect.none
@@ -21,6 +21,12 @@ struct SimulatedClient: Sendable {
         ///
         /// This is `nil` if the operation is unconditional.
         var expected: KeyState?
+
+        /// The state from which a read waits for the key to change, as `raftctl get --watch` does.
+        var waitsAfter: KeyState?
+
+        /// The other keys that a deletion removes at once, as `raftctl delete --prefix` does.
+        var alsoDeleted: [StoreKey] = []
 
         /// The index of the cluster chain whose keys this operation uses.
         ///
@@ -103,11 +109,16 @@ struct SimulatedClient: Sendable {
         let key = generator.pick(Self.keys(of: clusterChain))
         let lastSeen = lastSeen[key]
         return switch generator.number(below: 16) {
-        case 0..<6: Operation(key: key)
+        case 0..<5: Operation(key: key)
+        case 5: Operation(key: key, waitsAfter: isService ? nil : lastSeen)
         case 6..<9: Operation(key: key, effect: randomWrite(number, &generator))
         case 9..<13:
             Operation(key: key, effect: randomWrite(number, &generator), expected: lastSeen)
         case 13: Operation(key: key, effect: randomWrite(number, &generator), expected: .missing)
+        case 14 where !isService && generator.oneIn(2):
+            Operation(
+                key: key, effect: .value(nil),
+                alsoDeleted: Self.keys(of: clusterChain).filter { $0 != key })
         case 14: Operation(key: key, effect: .value(nil))
         default:
             Operation(

@@ -61,7 +61,8 @@ extension SimulatedCluster {
         if let result = exchange.result {
             clients[client].leader = exchange.leader
             clients[client].position = exchange.nextPosition
-            return self.finishOperation(operationOutcome(of: result), of: client, by: replier)
+            let outcome = operationOutcome(of: result, clients[client].operation?.waitsAfter)
+            return finishOperation(outcome, of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
@@ -76,10 +77,10 @@ extension SimulatedCluster {
     }
 
     private mutating func operationOutcome(
-        of end: Result<StoreResponse, StoreExchange.ExchangeError>
-    )
-        -> StoreChecker.OperationOutcome
-    {
+        of end: Result<StoreResponse, StoreExchange.ExchangeError>,
+        _ known: SimulatedClient.KeyState?
+    ) -> StoreChecker.OperationOutcome {
+        if case .success(.unchanged) = end, let known { return .found(known) }
         switch end {
         case .success(.value(let entry)):
             return .found(entry.map { .init($0.value, at: $0.revision) } ?? .missing)
@@ -183,10 +184,13 @@ extension SimulatedClient.Operation {
     fileprivate func raftctlOperation(in term: Term?) -> StoreExchange.Operation {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {
-        case .none: .read(.value(key, unless: nil))
+        case .none:
+            .read(
+                waitsAfter.map { .nextValue(key, after: $0.revision) } ?? .value(key, unless: nil))
         case .value(let value?):
             .change(in: term, if: conditions, [.put(key, value: Array(value.utf8))])
-        case .value(nil): .change(in: term, if: conditions, [.delete(key)])
+        case .value(nil):
+            .change(in: term, if: conditions, ([key] + alsoDeleted).map { .delete($0) })
         }
     }
 }

@@ -29,8 +29,12 @@ extension StoryTests {
         try lead(by: 1)
         world.run(for: .seconds(1))
         change(to: file(2...3))
-        try #require(world.run { world[1].record?.phase == .joint }, "\(world.recentTrace)")
-        // The cooldown keeps the followers from taking over before their disks have stalled.
+        let isJoint = world.run(checkingEvery: .microseconds(50)) {
+            world[1].record?.phase == .joint
+        }
+        try #require(isJoint, "\(world.recentTrace)")
+        // The cooldown keeps the followers from taking over before their disks have stalled. It has
+        // to begin before they confirm the record, after which the leader hands over at once.
         let cooldown = ServerInput.event(.electionCooldown(for: .seconds(2)))
         for id in 2...3 { world.cluster.handle(cooldown, at: world[id].index) }
         world.run(for: .seconds(1))
