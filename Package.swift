@@ -85,7 +85,7 @@ let package = Package(
         module(
             "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftJSON",
             "RaftMembers", "RaftPOSIX", "RaftText"),
-        module("Peer/RaftWire", "Raft", "RaftJSON", "RaftMembers"),
+        module("Peer/RaftWire", "Raft", "RaftJSON", "RaftMembers", "RaftText"),
         module(
             "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
@@ -190,7 +190,7 @@ let package = Package(
             of: "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftConfiguration",
             "RaftMembers", "RaftPOSIX"),
         tests(of: "Peer/RaftMembers", "Raft", "RaftAddress", "RaftMembers"),
-        tests(of: "Peer/RaftWire", "Raft", "RaftWire"),
+        tests(of: "Peer/RaftWire", "Raft", "RaftJSON", "RaftWire"),
         tests(
             of: "Peer/RaftClient", "ExampleViews", "Raft", "RaftAuthentication", "RaftClient",
             "RaftConfiguration",
@@ -359,4 +359,15 @@ for target in package.targets where optimized.contains(target.name) {
     // Optimization would remove the assertions, which the long tests are most likely to trip.
     let flags = isSet("RAFT_OPTIMIZE") ? ["-O", "-assert-config", "Debug"] : ["-O"]
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .debug)))
+}
+
+// MARK: How release builds are compiled
+
+// Without this flag, each copy of a large struct looks up the types of its fields at run time, and
+// then calls generic code for them.
+if isTestedCompiler {
+    for target in package.targets {
+        target.swiftSettings?.append(
+            .unsafeFlags(["-Xfrontend", "-disable-type-layout"], .when(configuration: .release)))
+    }
 }

@@ -22,6 +22,9 @@ package struct DatagramCodec: Hashable, Sendable {
     /// The maximum size of a datagram in bytes.
     package let datagramBytes: Int
 
+    /// The bytes with which every ``RequestPiece`` begins.
+    let startOfPieces: [UInt8]
+
     /// Creates a codec for the cluster with the given name.
     ///
     /// - Precondition: The length of the name is within ``Limits/clusterNameBytes``.
@@ -30,6 +33,7 @@ package struct DatagramCodec: Hashable, Sendable {
             Limits.clusterNameBytes.contains(cluster.utf8.count), "a cluster's name is short")
         self.cluster = cluster
         self.datagramBytes = datagramBytes
+        startOfPieces = Self.startOfPieces(in: cluster)
     }
 
     /// The limits on how much of the log fits into one AppendEntries datagram.
@@ -43,15 +47,8 @@ package struct DatagramCodec: Hashable, Sendable {
     ///
     /// - Throws: A ``WireError`` that says why the bytes are not a valid datagram of this cluster.
     package func decode(_ bytes: [UInt8]) throws(WireError) -> Datagram {
-        try decodeWithUpdate(bytes).datagram
-    }
-
-    /// Decodes a datagram, and what it says about the service.
-    package func decodeWithUpdate(_ bytes: [UInt8]) throws(WireError) -> (
-        datagram: Datagram, update: AvailabilityUpdate?
-    ) {
         guard bytes.count <= datagramBytes else { throw .tooLong(bytes: bytes.count) }
-        return try parseDatagram(bytes)
+        return try decodeWithUpdate(bytes).datagram
     }
 
     /// Returns the cluster name at the start of a datagram if it differs from this cluster's name.
@@ -101,15 +98,21 @@ extension DatagramCodec {
     /// and so more room. To make these entries fit, an AppendEntries request always omits the
     /// sender's membership version. If the datagram is still too large, the request also omits the
     /// fields that are only hints.
+    ///
+    /// If a request has more entries than one datagram is meant to carry, the result may exceed
+    /// `maximumBytes`. The caller signs it, and passes it to ``split(_:id:)``.
     package func encodeRaftMessage(
         _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest,
         update: AvailabilityUpdate? = nil, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         var configuration = configuration
-        func bytes(of message: Message) throws(WireError) -> [UInt8] {
-            let datagram = Datagram.peer(
+        func datagram(with message: Message) -> Datagram {
+            .peer(
                 from: from, to: envelope.to, sequence: envelope.sequence, message,
                 configuration: configuration)
+        }
+        func bytes(of message: Message) throws(WireError) -> [UInt8] {
+            let datagram = datagram(with: message)
             var shorterUpdate = update
             shorterUpdate?.latestRecord = nil
             for case let update? in [update, shorterUpdate] {
@@ -122,6 +125,9 @@ extension DatagramCodec {
             return try bytes(of: envelope.message)
         }
         configuration.membershipHeader?.version = nil
+        if replicationLimits.entriesThatFit(request.entries[...]).count < request.entries.count {
+            return try self.bytes(of: datagram(with: envelope.message))
+        }
         if let whole = try? bytes(of: envelope.message) { return whole }
         let bare = AppendEntries(
             term: request.term, leader: request.leader, previous: request.previous,

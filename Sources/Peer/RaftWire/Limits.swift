@@ -9,6 +9,14 @@ package enum Limits {
     /// lose the whole datagram.
     package static let datagramBytes = 1_200
 
+    /// The maximum number of datagrams of one AppendEntries request.
+    static let piecesPerRequest = 64
+
+    /// The maximum number of pieces that a follower keeps for incomplete requests.
+    ///
+    /// A leader never has more datagrams in flight.
+    package static let waitingPieces = CongestionWindow.maximumSize
+
     /// The size in bytes to which a client pads a short query with spaces.
     ///
     /// No reply may be longer than its query, or else an attacker could forge a sender address and

@@ -107,6 +107,7 @@ extension AppendEntries.Reply: WireObject {
         // A later release may send a quality that this one does not know.
         links = try fields.textIfPresent("links").map { LinkRating(rawValue: $0) ?? .unknown }
         canVote = try !fields.flagIfPresent("abstains")
+        joinsPieces = try fields.flagIfPresent("joinsPieces")
         held = min(
             try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.maximumRoundTrip)
     }
@@ -120,6 +121,7 @@ extension AppendEntries.Reply: WireObject {
         fields.writeIfPresent(links?.rawValue, "links")
         fields.writeIfSet(!canVote, "abstains")
         try fields.writeIfPresent(match, "matchIndex")
+        fields.writeIfSet(joinsPieces, "joinsPieces")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")
         try fields.writeMicrosecondsIfPresent(held > .zero ? held : nil, "heldMicroseconds")

@@ -70,6 +70,11 @@ public struct DurableChange: Hashable, Sendable {
         state != nil || isDrained != nil || promiseDuration != nil || isPaused != nil
     }
 
+    /// Whether the change consists only of log entries.
+    package var changesOnlyLog: Bool {
+        !changesStateFile && isStoppedByOperator == nil && snapshot == nil
+    }
+
     /// Returns whether two changes have the same effect on the disk, ignoring their serial numbers.
     public static func == (one: DurableChange, other: DurableChange) -> Bool {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log

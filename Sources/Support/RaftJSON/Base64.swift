@@ -36,16 +36,6 @@ package enum Base64 {
         return decode(characters.span)
     }
 
-    /// Decodes a JSON string that contains Base64, or returns `nil` if the Base64 is invalid.
-    ///
-    /// `position` must point just past the opening quotation mark. On return, it points past the
-    /// Base64, where the caller must find the closing one.
-    package static func decodeJSONString(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
-        let start = position
-        position = text.endOfPlainText(from: start)
-        return decode(text.extracting(start..<position))
-    }
-
     /// Returns the number of characters that the given bytes take up in Base64.
     static func encodedLength(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
 

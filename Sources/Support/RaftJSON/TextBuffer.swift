@@ -96,10 +96,6 @@ extension Span<UInt8> {
         return index == bytes.count
     }
 
-    package func matches(_ word: StaticString, at offset: Int) -> Bool {
-        word.withUTF8Buffer { unsafe matches($0.span, at: offset) }
-    }
-
     /// Returns the eight bytes at this offset, with the first one in the lowest bits.
     @inline(__always)
     func word(at offset: Int) -> UInt64 {

@@ -23,3 +23,14 @@ extension ArraySlice<UInt8> {
         return rest
     }
 }
+
+extension [UInt8] {
+    /// Replaces every occurrence of one ASCII character with another.
+    package mutating func replaceEach(_ old: Unicode.Scalar, with new: Unicode.Scalar) {
+        let oldByte = UInt8(ascii: old)
+        let difference = UInt8(ascii: new) &- oldByte
+        var bytes = mutableSpan
+        // The compiler uses vector instructions only if every byte is written.
+        for index in bytes.indices { bytes[index] &+= bytes[index] == oldByte ? difference : 0 }
+    }
+}

@@ -79,6 +79,41 @@ struct LargeValueTests {
         #expect(follower.dropped(.stranger) == "1")
     }
 
+    /// Returns the pieces of a request from peer 2 with the first 20 entries.
+    private func piecesOfLongRequest() throws -> [[UInt8]] {
+        let entries = (1...20).map {
+            LogEntry(term: Term(5), index: LogIndex($0), command: [UInt8](repeating: 0, count: 400))
+        }
+        let request = AppendEntries(
+            term: Term(5), leader: NodeID(2), previous: .zero, entries: entries, commit: .zero)
+        let whole = try Rig.codec.encodeRaftMessage(
+            Envelope(to: NodeID(1), sequence: 7, message: .appendEntries(request)), from: NodeID(2),
+            Rig.settings().advertisedConfiguration(of: 2), maximumBytes: Limits.datagramBytes)
+        return Rig.codec.split(whole, id: 1)
+    }
+
+    @Test("a follower joins the pieces of its leader in any order, and ignores those of others")
+    func pieces() throws {
+        var follower = Rig(appliedBytesPerStep: 1 << 16)
+        follower.heartbeat(from: 2)
+        let pieces = try piecesOfLongRequest()
+        follower.take(.datagram(IncomingDatagram(pieces[0], from: Rig.endpoint(3))))
+        #expect(follower.dropped(.unasked) == "1")
+        for piece in pieces.reversed() {
+            #expect(follower.server.node.log.last == .zero)
+            follower.take(.datagram(IncomingDatagram(piece, from: Rig.endpoint(2))))
+        }
+        #expect(follower.server.node.log.last == position(20))
+        #expect(
+            follower.sent.contains {
+                if case .appendEntriesReply(let reply) = $0.message {
+                    reply.joinsPieces
+                } else {
+                    false
+                }
+            })
+    }
+
     @Test(
         "a large snapshot is decoded outside the event loop, and later entries are applied only afterwards"
     )

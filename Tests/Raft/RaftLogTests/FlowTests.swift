@@ -15,9 +15,11 @@ struct FlowTests {
 
     @discardableResult
     private func acknowledge(
-        _ match: LogIndex, by peer: NodeID = 1, to leader: inout Scenario, asked: Instant? = nil
+        _ match: LogIndex, by peer: NodeID = 1, to leader: inout Scenario, asked: Instant? = nil,
+        joinsPieces: Bool = false
     ) -> Outcome {
-        let reply = AppendEntries.Reply(term: 5, isSuccess: true, match: match)
+        var reply = AppendEntries.Reply(term: 5, isSuccess: true, match: match)
+        reply.joinsPieces = joinsPieces
         return leader.receive(.appendEntriesReply(reply), from: peer, asked: asked)
     }
 
@@ -69,6 +71,40 @@ struct FlowTests {
         #expect(outcomes.joined().count == 8)
         #expect(sent(acknowledge(4, to: &leader)).count == 4, "at first, it grows only slowly")
         #expect(sent(leader.waitForDeadline()) == [[5]], "the window does not grow with time alone")
+    }
+
+    /// Returns a leader whose follower 1 has just received 400 entries, each in a request.
+    private func busyLeader(joinsPieces: Bool = true) -> Scenario {
+        var leader = leader()
+        var requests = propose(400, to: &leader)
+        while let last = requests.last?.last {
+            requests = sent(acknowledge(last, to: &leader, joinsPieces: joinsPieces))
+        }
+        return leader
+    }
+
+    private func propose(_ count: Int, to leader: inout Scenario) -> [[LogIndex]] {
+        let command = [UInt8](repeating: 7, count: 300)
+        return sent(leader.step(.proposedTogether(Array(repeating: command, count: count))))
+    }
+
+    @Test(
+        "requests are merged, except that the first one after a pause renews the lease alone",
+        arguments: [(0, [32, 8]), (16, [1, 32, 7])])
+    func merging(pause: Int, lengths: [Int]) {
+        var leader = busyLeader()
+        leader.now = leader.now + .milliseconds(pause)
+        #expect(propose(40, to: &leader).map(\.count) == lengths)
+    }
+
+    @Test("requests are not merged after a timeout, or for a follower that does not join pieces")
+    func notMerging() {
+        var leader = busyLeader(joinsPieces: false)
+        #expect(propose(40, to: &leader).count == 40)
+        leader = busyLeader()
+        #expect(propose(8, to: &leader).count == 1)
+        #expect(sent(leader.waitForDeadline()) == [[401]])
+        #expect(sent(acknowledge(401, to: &leader, joinsPieces: true)).count == 7)
     }
 
     @Test("a new leader's window grows by an eighth for its first 32 requests, and then doubles")

@@ -138,13 +138,19 @@ struct LinkedCluster {
     }
 
     private mutating func send(_ envelope: Envelope, from peer: Int) {
+        var message = envelope.message
+        if case .appendEntriesReply(var reply) = message {
+            reply.joinsPieces = true
+            message = .appendEntriesReply(reply)
+        }
         var payload = 0
         if case .appendEntries(let request) = envelope.message {
             payload = request.entries.reduce(request.snapshot?.bytes.count ?? 0) {
                 $0 + $1.command.count
             }
         }
-        if payload > 0 { dataRequests += 1 }
+        let merged = max(1, (payload + Self.limits.commandBytes - 1) / Self.limits.commandBytes)
+        if payload > 0 { dataRequests += merged }
         let link = network.shaperCredit == nil ? peer : 0
         let credit = min(UInt64(network.shaperCredit ?? 0), now.microseconds)
         let start = max(Instant(microseconds: now.microseconds - credit), linkFree[link])
@@ -152,9 +158,10 @@ struct LinkedCluster {
         let bits = Int64(280 + payload * 4 / 3) * 8
         linkFree[link] = start + .microseconds(bits * 1_000 / network.kilobitsPerSecond)
         let receiver = Int(envelope.to.number)
-        guard !deaf.contains(receiver), generator.next() % 1_000 >= network.lostPerMille else {
-            return
-        }
+        let datagrams = 0...(bits / 8 / 1_200)
+        guard !deaf.contains(receiver),
+            datagrams.allSatisfy({ _ in generator.next() % 1_000 >= network.lostPerMille })
+        else { return }
         for _ in 0..<(generator.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
             let delay = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
             var arrival = max(now, linkFree[link]) + .microseconds(delay)
@@ -163,7 +170,7 @@ struct LinkedCluster {
             }
             lastArrivals[peer][receiver] = arrival
             schedule(
-                .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
+                .received(message, from: nodes[peer].id, sequence: envelope.sequence),
                 for: receiver, at: arrival)
         }
     }

@@ -146,7 +146,8 @@ private let pinnedStrings: [Strings] = [
         RunStatistics.CountedEvent.self,
         [
             "runs", "simulated milliseconds", "steps", "steps with several inputs",
-            "datagrams sent", "datagrams lost", "connections refused", "commands proposed",
+            "datagrams sent", "pieces of long requests", "datagrams lost", "connections refused",
+            "commands proposed",
             "commands applied", "entries committed", "snapshots taken", "reads", "store operations",
             "of unknown outcome", "changes fenced", "elections held", "elections won",
             "elections lost or split", "terms", "leadership transfers begun", "commands started",

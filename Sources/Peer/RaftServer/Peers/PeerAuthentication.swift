@@ -211,9 +211,17 @@ struct SecretGenerator: RandomNumberGenerator {
     ///
     /// The value is `nil` if the peer has no keys, because then there are no sessions.
     var source: (any RandomNumberGenerator)?
+    private(set) var wasUsed = false
 
     mutating func next() -> UInt64 {
         guard let number = source?.next() else { preconditionFailure("only keys need secrets") }
+        wasUsed = true
         return number
+    }
+
+    // Swift looks up the type for a cast on entry to the function, even if it is never reached.
+    @inline(never)
+    func copy<Generator>(to generator: inout Generator) {
+        generator = source as? Generator ?? generator
     }
 }

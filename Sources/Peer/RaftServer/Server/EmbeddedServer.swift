@@ -106,7 +106,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     ) -> ServerOutput<Actions> {
         var step = peer.beginStep(at: now, using: &generator)
         let order = handleInputs(inputs, &step)
-        peer.finishStep(&step, using: &generator)
+        peer.finishStep(&step)
+        step.returnGenerator(to: &generator)
         trustedLeader = peer.node.trustedLeader(at: now)
         return makeOutput(&step, with: order)
     }
@@ -125,7 +126,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         for input in inputs {
             handleInput(input, &step)
             peer.report(.state(work.state))
-            step.inputIndex += 1
+            step.finishInput()
         }
         reportWorkStatusToRaftServer(at: now)
         peer.planStep(&step)

@@ -18,6 +18,11 @@ extension RaftServer {
     /// - Returns: The client's query, if the caller has to answer it.
     mutating func receive(_ datagram: IncomingDatagram, _ step: inout ServerStep) -> ClientQuery? {
         counters.datagramsReceived += 1
+        guard !datagram.isTruncated, datagram.bytes.count <= settings.datagramBytes else {
+            countDrop(.tooLong, from: datagram.source, at: step.now)
+            return nil
+        }
+        guard let datagram = joinIfPiece(datagram, &step) else { return nil }
         do throws(DropReason) {
             return try processDatagram(datagram, &step)
         } catch {
@@ -31,6 +36,27 @@ extension RaftServer {
             }
             return nil
         }
+    }
+
+    /// Returns the request that a piece completes, or `nil` if pieces are missing.
+    ///
+    /// Any other datagram is returned as it is. Only the leader's pieces are kept.
+    private mutating func joinIfPiece(_ datagram: IncomingDatagram, _ step: inout ServerStep)
+        -> IncomingDatagram?
+    {
+        guard let piece = codec.piece(in: datagram.bytes) else { return datagram }
+        guard let leader = node.leader, peers.peer(at: datagram.source) == leader else {
+            // Pieces still arrive after a restart or an election, so they are not logged.
+            counters.dropped[.unasked, default: 0] += 1
+            return nil
+        }
+        guard let request = pieceJoiner.add(piece) else {
+            step.isInputRoutine = true
+            return nil
+        }
+        var joined = datagram
+        joined.bytes = request
+        return joined
     }
 
     /// Returns whether a datagram comes from a peer whose host name has not given an address yet.
@@ -65,8 +91,7 @@ extension RaftServer {
     private mutating func processDatagram(
         _ incoming: IncomingDatagram, _ step: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
-        guard let datagram = try admitDatagram(incoming, &step), !addToBatch(datagram, &step)
-        else { return nil }
+        guard let datagram = try admitDatagram(incoming, &step) else { return nil }
         let (contents, update) = try decode(incoming.bytes)
         switch contents {
         case .peer(let from, let to, let sequence, let message, let configuration):
@@ -88,7 +113,7 @@ extension RaftServer {
         }
     }
 
-    /// Checks the size, the rate and the signature of a datagram, with the cheap checks first.
+    /// Checks the rate and the signature of a datagram, with the cheap checks first.
     ///
     /// Returns `nil` if nothing is left to do, as for a reply to a query of this peer.
     ///
@@ -97,7 +122,6 @@ extension RaftServer {
     private mutating func admitDatagram(_ datagram: IncomingDatagram, _ step: inout ServerStep)
         throws(DropReason) -> AdmittedDatagram?
     {
-        guard !datagram.isTruncated else { throw .tooLong }
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
         let knownPeer = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
@@ -115,18 +139,6 @@ extension RaftServer {
         let peer = knownPeer ?? identifyPeerBehindNAT(datagram, &step)
         guard let proof = try authenticateDatagram(datagram, from: peer, &step) else { return nil }
         return AdmittedDatagram(incoming: datagram, peer: peer, proof: proof)
-    }
-
-    /// Returns whether the datagram continues a burst of entries, and has been added to its batch.
-    private mutating func addToBatch(_ datagram: AdmittedDatagram, _ step: inout ServerStep) -> Bool
-    {
-        let inputIndex = step.inputIndex
-        guard let peer = datagram.peer, datagram.incoming.bytes.count <= settings.datagramBytes,
-            step.appendEntriesBatch?.add(datagram.incoming, datagram.proof, input: inputIndex)
-                == true
-        else { return false }
-        authentication.recordSenderProof(datagram.proof, of: peer)
-        return true
     }
 
     private mutating func receiveQuery(

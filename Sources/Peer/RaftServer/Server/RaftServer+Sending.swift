@@ -9,52 +9,17 @@ extension RaftServer {
         settings.datagramBytes - (authentication.hasKeys ? Authenticator.signatureBytes : 0)
     }
 
-    /// Sends the requests that the Raft node has produced.
-    ///
-    /// In a burst of AppendEntries requests that differ only in their entries, only the first is
-    /// fully encoded, and the rest reuse its `AppendEntriesBurstCodec`.
-    mutating func send(_ requests: [Envelope], _ step: inout ServerStep) {
-        guard !requests.isEmpty else { return }
-        step.output.immediateDatagrams.reserveCapacity(
-            step.output.immediateDatagrams.count + requests.count)
-        var next = 0
-        while next < requests.count {
-            let first = requests[next]
-            let sent = sendMessage(first, &step)
-            next += 1
-            guard next < requests.count, first.appendEntriesOfSameBurst(in: requests[next]) != nil,
-                let sent,
-                let burstCodec = AppendEntriesBurstCodec(of: sent.bytes)
-            else { continue }
-            while next < requests.count, case let envelope = requests[next],
-                let request = first.appendEntriesOfSameBurst(in: envelope),
-                let bytes = burstCodec.datagram(
-                    with: request.entries, after: request.previous, limit: maximumMessageBytes)
-            {
-                counters.countSentMessage(envelope.message)
-                let signed = authentication.sign(bytes, to: first.to, at: step.now)
-                enqueueDatagram(signed, to: sent.endpoint, carrying: envelope, &step)
-                next += 1
-            }
-        }
-    }
-
     /// Encodes, signs and queues a message for a peer.
-    ///
-    /// Returns the unsigned bytes and their destination, or `nil` if the message could not be sent.
-    @discardableResult
     mutating func sendMessage(
         _ envelope: Envelope, to endpoint: SocketAddress? = nil, _ step: inout ServerStep
-    )
-        -> (bytes: [UInt8], endpoint: SocketAddress)?
-    {
+    ) {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
             message: fillInNonRaftFields(envelope.message, to: envelope.to, at: step.now))
         let update = availabilityUpdate(for: envelope, at: step.now)
         guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: step.now) else {
             counters.unsent[.unknownAddress, default: 0] += 1
-            return nil
+            return
         }
         do throws(WireError) {
             let bytes = try codec.encodeRaftMessage(
@@ -62,12 +27,15 @@ extension RaftServer {
                 maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
             let signed = authentication.sign(bytes, to: envelope.to, at: step.now)
-            enqueueDatagram(signed, to: endpoint, carrying: envelope, &step)
-            return (bytes, endpoint)
+            guard signed.count > settings.datagramBytes else {
+                return enqueueDatagram(signed, to: endpoint, carrying: envelope, &step)
+            }
+            for piece in codec.split(signed, id: step.generator.next()) {
+                enqueueDatagram(piece, to: endpoint, carrying: envelope, &step)
+            }
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
             step.log(.messageUnencodable(envelope.to, "\(error)"))
-            return nil
         }
     }
 
@@ -99,6 +67,9 @@ extension RaftServer {
             if reply.fitness.failure == nil, mayHaveExitedAfterFailure {
                 reply.fitness.failure = .init(.run, in: reply.term)
             }
+            // A cluster that only elects has no entries, and its replies need not grow.
+            let hasEntries = reply.match ?? .zero > .zero
+            reply.joinsPieces = hasEntries && settings.datagramBytes == Limits.datagramBytes
             return .appendEntriesReply(reply)
         default: return message
         }
@@ -162,21 +133,5 @@ extension RaftServer {
         counters.datagramsSent += 1
         step.output.immediateDatagrams.append(
             OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))
-    }
-}
-
-extension Envelope {
-    /// Returns the AppendEntries request in `other` if it belongs to the same burst as this
-    /// envelope, and otherwise `nil`.
-    ///
-    /// The requests of a burst go to the same peer, and differ only in their entries.
-    fileprivate func appendEntriesOfSameBurst(in other: Envelope) -> AppendEntries? {
-        guard to == other.to, sequence == other.sequence, case .appendEntries(let own) = message,
-            case .appendEntries(let request) = other.message, own.term == request.term,
-            own.commit == request.commit, own.roundTrip == request.roundTrip,
-            own.cause == request.cause, !own.entries.isEmpty, !request.entries.isEmpty,
-            own.snapshot == nil, request.snapshot == nil
-        else { return nil }
-        return request
     }
 }

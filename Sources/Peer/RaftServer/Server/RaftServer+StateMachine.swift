@@ -19,6 +19,7 @@ extension RaftServer {
     /// The outcome appears under `ticket` in ``ServerStep/responses``, in this step or a later one.
     package func propose(_ command: [UInt8], ticket: UInt64, _ step: inout ServerStep) {
         step.commands.append((command, ticket))
+        step.isInputRoutine = true
     }
 
     /// Requests a linearizable read.

@@ -9,7 +9,8 @@ internal import RaftWire
 ///
 /// Its caller is a ``Server``, which adds the leader's work and is driven by an ``EventLoop``. For
 /// each step, the caller invokes ``beginStep(at:using:)``, then ``handle(_:_:)`` for each input,
-/// then ``planStep(_:)``, and finally ``finishStep(_:using:)``. The results accumulate in a
+/// then ``planStep(_:)``, and finally ``finishStep(_:)``. During writes,
+/// ``finishStepIfRoutine(_:)`` may replace the last two. The results accumulate in a
 /// ``ServerStep``. In between, the caller describes the work with ``report(_:)``.
 ///
 /// Suppose that peer 1 asks this peer for its vote in term 5:
@@ -46,6 +47,8 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
     var reloadState = ReloadState()
     var authentication: PeerAuthentication
     var unknownSenderLimiter: DatagramRateLimiter
+    var pieceJoiner = PieceJoiner()
+    var supervision = SupervisionSchedule()
     var mismatches = ConfigurationMismatches()
     var pendingWarnings = PendingWarnings()
     var pendingRequests = PendingClientRequests()
@@ -179,7 +182,9 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
             authentication.deadline
         )
         .orEarlier(membersPolicy.deadline).orEarlier(recordSave.deadline).orEarlier(
-            reloadState.awaitingProbes?.until)
+            reloadState.awaitingProbes?.until
+        )
+        .orEarlier(supervision.deadline)
     }
 
     /// Begins a step of the server.
@@ -227,7 +232,11 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
         case .event(.snapshotTaken(let snapshot)): handleFinishedSnapshot(snapshot, &step)
         case .snapshotRestored(let last, let applier):
             finishRestoringSnapshot(last, with: applier?.machine as? Machine, &step)
-        case .event(let event): stepNode(event, &step)
+        case .event(let event):
+            if case .persisted(let change) = event, change.changesOnlyLog {
+                step.isInputRoutine = true
+            }
+            stepNode(event, &step)
         case .diskFull(let reason, let isOutOfDescriptors):
             step.log(diskHealth.setFull(reason, isOutOfDescriptors: isOutOfDescriptors))
         case .disk(let diskEvent): handleDiskEvent(diskEvent, &step)
@@ -255,7 +264,6 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
     ///
     /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
     package mutating func planStep(_ step: inout ServerStep) {
-        flushAppendEntriesBatch(&step)
         advanceRepair(&step)
         finishReloadAfterProbing(&step)
         runMembershipPolicy(&step)
@@ -273,15 +281,8 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
     /// Finishes a step, which includes responding to clients and carrying out a planned hand-over.
     ///
     /// The hand-over waits until the leader's work has ended.
-    ///
-    /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
-    /// copy of it, whose state is written back here.
-    package mutating func finishStep<Generator: RandomNumberGenerator>(
-        _ step: inout ServerStep, using generator: inout Generator
-    ) {
-        if let lent = step.secrets.source.take() {
-            Self.copyBackRandomGenerator(&generator, from: lent)
-        }
+    package mutating func finishStep(_ step: inout ServerStep) {
+        supervision.recordSupervision(at: step.now)
         advanceLifecycle(&step)
         endWaiverAfterHandOver(&step)
         serveClients(&step)
@@ -292,18 +293,6 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
         if let change = electionTimeoutSaver.changeToSave(for: node) { step.save(change) }
         step.output.actions.memory = memoryTracker.updateMemory(from: node, at: step.now)
         saveAddressBookIfNeeded(&step)
-    }
-
-    /// Copies the state of the step's random number generator back into the caller's generator.
-    ///
-    /// This is a separate function so that the cast costs nothing when it is not needed. Swift
-    /// looks up the type for a cast on entry to the enclosing function, even if the cast is never
-    /// reached.
-    @inline(never)
-    private static func copyBackRandomGenerator<Generator>(
-        _ generator: inout Generator, from lent: any RandomNumberGenerator
-    ) {
-        generator = lent as? Generator ?? generator
     }
 
     /// Passes an event to the Raft node, and processes the node's output.
@@ -352,14 +341,12 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
     /// Runs one step of the Raft node, and turns its output into datagrams, changes to save,
     /// applied commands and log lines.
     ///
-    /// Every step of the node goes through this method, which first delivers any batched
-    /// AppendEntries requests so that the node sees its inputs in order.
+    /// Every step of the node goes through this method.
     @discardableResult
     private mutating func runNodeStep(
         for cause: NodeStep.Cause, _ step: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
-        flushAppendEntriesBatch(&step)
         let old = settings.recordsNodeSteps ? node : nil
         reportWorkAndDiskToNode(at: step.now)
         let output = body(&node, step.now, &step.generator)
@@ -369,7 +356,7 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
                     inputIndex: step.inputIndex, cause: cause, old: old, new: node, output: output))
         }
         advanceOutageAsLeader(at: step.now)
-        send(output.requests, &step)
+        for request in output.requests { sendMessage(request, &step) }
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { step.save($0) }
         for reply in promises.replies { sendMessage(reply, &step) }
@@ -402,6 +389,7 @@ extension RaftServer {
     ) {
         for observation in observations {
             counters.countObservation(observation)
+            if !observation.isCommit { step.requireSupervision() }
             leaderHistory.recordLeaderChange(
                 in: observation, after: cause.event, of: node, at: step.now)
             if clusterHealth.shouldLog(observation, at: step.now) {
@@ -440,6 +428,10 @@ extension RaftServer {
             LeaderChangeEvent(
                 term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
     }
+}
+
+extension Observation {
+    fileprivate var isCommit: Bool { if case .committed = self { true } else { false } }
 }
 
 /// A reading of the wall clock, as the time since 1970, paired with the monotonic time of that

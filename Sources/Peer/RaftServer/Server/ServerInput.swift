@@ -132,7 +132,7 @@ package struct ConfigurationChange: Hashable, Sendable {
 
 @usableFromInline
 package struct IncomingDatagram: Hashable, Sendable {
-    package let bytes: [UInt8]
+    package internal(set) var bytes: [UInt8]
 
     package let source: SocketAddress
 

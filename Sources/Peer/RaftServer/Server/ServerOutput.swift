@@ -188,13 +188,17 @@ package struct ServerStep {
 
     /// The index of the input that is being handled, which equals the number of inputs handled so
     /// far.
-    package var inputIndex = 0
+    var inputIndex = 0
 
     /// The size in bytes of the entries that this step has applied to the state machine.
     var appliedBytes = 0
 
-    /// The AppendEntries requests that have been merged but not yet passed to the Raft node.
-    var appendEntriesBatch: AppendEntriesBatch?
+    /// Whether the current input is a command, or brings, acknowledges or saves entries, and has led
+    /// to nothing but commits.
+    var isInputRoutine = false
+
+    /// Whether any input or result of this step was not routine (see `SupervisionSchedule`).
+    var needsSupervision = false
 
     /// The commands that clients have submitted in this step, each with the ticket that identifies
     /// its request.
@@ -217,11 +221,17 @@ package struct ServerStep {
 
     /// Adds a change that the host must write to the disk after this step.
     mutating func save(_ change: DurableChange) {
+        if !change.changesOnlyLog { requireSupervision() }
         output.durableChange = output.durableChange.take()?.followed(by: change) ?? change
     }
 
     package mutating func log(_ line: LogLine?) { if let line { output.log.append(line) } }
     package mutating func log(_ lines: [LogLine]) { output.log += lines }
+
+    /// Updates the generator that began this step, if the step has drawn secrets from its copy.
+    package func returnGenerator(to generator: inout some RandomNumberGenerator) {
+        if secrets.wasUsed { secrets.copy(to: &generator) }
+    }
 
     /// Ends the step, and returns its output combined with the caller's own actions.
     package func makeOutput<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {

@@ -29,12 +29,13 @@ extension DatagramCodec {
     /// So far there is only one.
     private static let version: UInt64 = 1
 
-    /// Parses a datagram, checking its protocol version, its cluster and the name of its RPC before
-    /// anything else.
+    /// Decodes a datagram or a joined request of any length, and what it says about the service.
     ///
-    /// This order ensures that a datagram of another version or cluster is reported as such,
-    /// whatever else it contains.
-    func parseDatagram(_ bytes: [UInt8]) throws(WireError) -> (Datagram, AvailabilityUpdate?) {
+    /// The protocol version, the cluster and the name of the RPC are checked first. So a datagram
+    /// of another version or cluster is reported as such, whatever else it contains.
+    package func decodeWithUpdate(_ bytes: [UInt8]) throws(WireError) -> (
+        datagram: Datagram, update: AvailabilityUpdate?
+    ) {
         guard let document = try? JSONParser.parseDocument(bytes) else { throw .notJSON }
         let fields = try FieldReader(document)
         let version: UInt64 = try fields.number("v")

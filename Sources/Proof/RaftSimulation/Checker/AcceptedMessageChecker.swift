@@ -43,11 +43,8 @@ struct AcceptedMessageChecker: Sendable {
             violations.append("it acts on a foreign peer's datagram")
         }
         for case .received(let message, let sender, let sequence) in events {
-            let sent = packet.envelope?.message
             let received = Envelope(
-                to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.extractingOriginalRequest(toMatch: sent).withOperatorStop(of: sent)
-            )
+                to: machines[index]?.id ?? NodeID(at: index), sequence: sequence, message: message)
             let actualSender = packet.senderID ?? NodeID(at: packet.sender)
             guard sender == actualSender, received == packet.envelope else {
                 violations.append("it accepts a message that peer \(sender) did not send to it")
@@ -107,32 +104,5 @@ struct AcceptedMessageChecker: Sendable {
     mutating func recordStart(of index: Int, in incarnation: Int, isStale: Bool) {
         if isStale { staleIncarnations[index, default: []].insert(incarnation) }
         incarnations[index] = nil
-    }
-}
-
-extension Message {
-    /// Restores the flag that a server reads from each request with entries before it merges them.
-    fileprivate func withOperatorStop(of sent: Message?) -> Message {
-        guard case .appendEntries(var request) = self, case .appendEntries(let sent)? = sent,
-            !request.isEmpty
-        else { return self }
-        request.isStoppedByOperator = sent.isStoppedByOperator
-        return .appendEntries(request)
-    }
-
-    /// Extracts the last original request from a merged `AppendEntries` message.
-    ///
-    /// A follower can merge several requests into one, so its node may see more entries than `sent`
-    /// contained. This method drops the entries up to and including `sent.previous`. If there is no
-    /// entry at that position, the message is returned unchanged.
-    fileprivate func extractingOriginalRequest(toMatch sent: Message?) -> Message {
-        guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
-            let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })
-        else { return self }
-        return .appendEntries(
-            AppendEntries(
-                term: joined.term, leader: joined.leader, previous: sent.previous,
-                entries: Array(joined.entries[(offset + 1)...]), commit: joined.commit,
-                cause: joined.cause, roundTrip: joined.roundTrip))
     }
 }

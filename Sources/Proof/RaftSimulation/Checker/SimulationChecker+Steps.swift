@@ -87,6 +87,7 @@ extension SimulationChecker {
             priorities.checkPriorityHandOver($0, of: node.id, index, at: instant)
         }
         violations += drains.checkSuccessorIsReady(node, output.log, of: index, at: instant)
+        violations += checkPostponedSupervision(of: peers[index].server, at: instant)
         violations += pauses.checkStep(inputs, output, of: index, peers, settings, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {

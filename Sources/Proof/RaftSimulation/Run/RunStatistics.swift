@@ -33,6 +33,7 @@ package struct RunStatistics: Hashable, Sendable {
         case steps
         case batches = "steps with several inputs"
         case datagrams = "datagrams sent"
+        case pieces = "pieces of long requests"
         case lost = "datagrams lost"
         /// The datagrams that were refused because no process was listening.
         case refusals = "connections refused"

@@ -8,7 +8,7 @@ internal import RaftServer
 ///
 /// The lease is the period during which no other peer can act as the leader. The service itself is
 /// run by the guard, a separate process that stops it before the lease ends even if `raftd` hangs
-/// or dies. This type does no I/O. `ServiceServer` calls it in every step, and it appends orders
+/// or dies. This type does no I/O. `ServiceServer` calls it in every full step, and it appends orders
 /// for the guard to the step's actions:
 ///
 /// - `syncServiceWithLease` orders the start when the lease begins, passes on every extension, and
@@ -270,13 +270,9 @@ extension LeaderCommand {
         advanceTrial(at: step.now)
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stopService(by: run.leaseUntil, &step) }
-        } else if let lease = node.lease(at: step.now), !run.isStuck,
-            step.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
-            // Any later, the guard has already asked the service to stop, and ignores extensions.
-            step.now < noticeTime(of: run)
-        {
-            self.run?.leaseUntil = step.now + lease
-            step.actions.guardOrders.append(.extend(until: step.now + lease))
+        } else if let end = extendedLeaseEnd(of: run, from: node, at: step.now) {
+            self.run?.leaseUntil = end
+            step.actions.guardOrders.append(.extend(until: end))
         } else if step.now >= run.leaseUntil, settings.plan.service == .units {
             // A long `ExecStop=` outlasts the guard, so no report would say that the unit is still
             // stopping.
@@ -284,6 +280,23 @@ extension LeaderCommand {
             self.run?.setEndDeadline(limit)
         }
         return nil
+    }
+
+    /// Returns whether the lease may start, extend or end a run now, which must never wait.
+    func needsLeaseUpdate(from node: RaftNode, at now: Instant) -> Bool {
+        guard let run, !run.isStandby else { return node.isLeader }
+        return now >= noticeTime(of: run) || extendedLeaseEnd(of: run, from: node, at: now) != nil
+    }
+
+    /// Returns the new end of a run's lease, or `nil` if there is no extension to send to the guard.
+    private func extendedLeaseEnd(of run: CommandRun, from node: RaftNode, at now: Instant)
+        -> Instant?
+    {
+        // After the notice, the guard has already asked the service to stop, and ignores extensions.
+        guard !run.isStuck, now < noticeTime(of: run), let lease = node.lease(at: now),
+            now + lease >= run.leaseUntil + Self.minimumLeaseExtension
+        else { return nil }
+        return now + lease
     }
 
     /// Orders the guard process to start the service, if the backoff is over and the lease is long

@@ -94,25 +94,36 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
         var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
-        handleInputsAndManageService(inputs, &step)
-        peer.finishStep(&step.peer, using: &generator)
-        return finishStep(&step)
+        handleInputsAndFinishStep(inputs, &step)
+        step.peer.returnGenerator(to: &generator)
+        return step.peer.makeOutput(adding: step.actions)
     }
 
-    /// Handles the inputs of a step, lets the peer plan the step, and then starts or stops the
-    /// service or extends its lease.
     @_specialize(where Machine == Store)
-    private mutating func handleInputsAndManageService(
+    private mutating func handleInputsAndFinishStep(
         _ inputs: [ServiceInput], _ step: inout ServiceStep
     ) {
         if let term = command?.interruptedTerm(at: step.now) { peer.report(.interrupted(in: term)) }
         command?.reportAvailability(to: &peer, systemState, at: step.now)
         for input in inputs {
             handleInput(input, &step)
-            // A large value comes in 150 datagrams, which change nothing until their batch ends.
-            if !step.peer.hasOnlyExtendedBatch { syncPeerAndService(&step) }
-            step.peer.inputIndex += 1
+            let wasRoutine = step.peer.finishInput()
+            if !wasRoutine { syncPeerAndService(&step) }
         }
+        let isLeaseUrgent = command?.needsLeaseUpdate(from: peer.node, at: step.now) == true
+        if !isLeaseUrgent, peer.finishStepIfRoutine(&step.peer) {
+            return storeHandler.deliverResults(from: &peer, &step)
+        }
+        manageService(&step)
+        peer.finishStep(&step.peer)
+        finishStep(&step)
+    }
+
+    /// Lets the peer plan the step, and then starts or stops the service or extends its lease.
+    ///
+    /// This is not inlined, because routine steps would pay for its large stack frame.
+    @inline(never) @_specialize(where Machine == Store)
+    private mutating func manageService(_ step: inout ServiceStep) {
         if let pending = command?.pendingNetworkProblem {
             handleInput(.networkChanged(problem: pending.problem), &step)
         }
@@ -141,8 +152,8 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
 
     /// Completes a step by advancing the shutdown, replying to the store's clients and updating the
     /// last will.
-    @_specialize(where Machine == Store)
-    private mutating func finishStep(_ step: inout ServiceStep) -> ServiceOutput {
+    @inline(never) @_specialize(where Machine == Store)
+    private mutating func finishStep(_ step: inout ServiceStep) {
         syncPeerAndService(&step)
         advanceShutdown(&step)
         storeHandler.deliverResults(from: &peer, &step)
@@ -151,7 +162,6 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
         }
         notifier?.advance(&step)
         lastWillWriter.updateLastWill(for: &peer, &step)
-        return step.peer.makeOutput(adding: step.actions)
     }
 
     /// Passes one input to the part of the server that is responsible for it.
