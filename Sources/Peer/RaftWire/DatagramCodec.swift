@@ -5,7 +5,8 @@ package import Raft
 /// Every datagram is a single JSON object that carries the protocol version, the cluster's name,
 /// the name of an RPC, and that RPC's arguments or reply. In Swift it is a ``Datagram``, which
 /// holds a Raft message, a piece of the membership record, a client's ``Query`` or a peer's
-/// ``Reply``. The article "Wire protocol" describes every field.
+/// ``Reply``. A long request is cut into several datagrams (``RequestPiece``). The article "Wire
+/// protocol" describes every field.
 ///
 /// Peers and clients use the same codec. It does no I/O and knows nothing about signatures, which
 /// RaftAuthentication adds after encoding and verifies before decoding. The input may come from

@@ -3,7 +3,7 @@ internal import RaftWire
 
 /// Schedules a peer's repeated queries to other machines, which are not part of the Raft algorithm.
 ///
-/// In each step, the server works out from its current state which queries are open. No code
+/// In each full step, the server works out from its current state which queries are open. No code
 /// therefore has to remember to start or cancel a query, and a peer without open queries neither
 /// sends anything nor wakes up.
 struct QuerySchedule: Hashable, Sendable {

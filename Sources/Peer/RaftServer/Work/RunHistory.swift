@@ -198,7 +198,7 @@ extension RunHistory {
 
 // What changes the health, other than the end of a run.
 extension RunHistory {
-    /// Advances the trial of the run that began at `start`, and must be called in every step.
+    /// Advances the trial of the run that began at `start`, and must be called in every full step.
     ///
     /// After a crash loop, even a healthy run is proven only at the end of its probation.
     package mutating func recordRunning(since start: Instant, isHealthy: Bool, at now: Instant) {
@@ -208,7 +208,7 @@ extension RunHistory {
 
     /// Advances the failback's healthy minute to the time when the run was last seen to work.
     ///
-    /// Call this in every step in which the run is healthy.
+    /// Call this in every full step in which the run is healthy.
     package mutating func recordSeenWorking(at time: Instant) {
         // A pass from before a unit's crash must not begin the next minute.
         if time >= lastUnitCrash ?? time { events.append(.worked(until: time)) }
@@ -282,7 +282,7 @@ extension RunHistory {
 
     /// Forgets the streak of failures and its backoff once they are outdated.
     ///
-    /// Call this in every step.
+    /// Call this in every full step.
     ///
     /// A streak is outdated if it has not been extended for a minute. It is also outdated if
     /// another peer has run the work and handed over without failing.

@@ -16,13 +16,13 @@ struct ServiceHealthTracker: Hashable, Sendable {
     enum Event: Hashable, Sendable {
         /// The service is running.
         ///
-        /// Send this event in every step.
+        /// Send this event in every full step.
         ///
         /// `isHealthy` is false until the check passes, and during the probation after a crash loop.
         case running(isHealthy: Bool)
         /// systemd is starting or restarting a unit.
         ///
-        /// Send this event in every step.
+        /// Send this event in every full step.
         case activating
         /// The run has ended without a fault of the service.
         case stopped

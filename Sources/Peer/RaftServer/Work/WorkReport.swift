@@ -37,7 +37,7 @@ package enum WorkReport: Sendable {
     case interrupted(in: Term)
     /// What the runs on this peer have done since the last report, and what they have shown so far.
     ///
-    /// A caller with work reports this in every step, before the fitness.
+    /// A caller with work reports this in every full step, before the fitness.
     case runs([RunEvent], ServiceHealth, at: Instant)
     /// How well the work would run on this peer, to which the server adds `mustNotPreempt`.
     case fitness(Fitness, MachineCondition = MachineCondition(), at: Instant)

@@ -19,7 +19,7 @@ struct StartDoubtTracker: Hashable, Sendable {
     /// Stores the doubts of a new inspection.
     mutating func update(_ doubts: [String]) { current = doubts }
 
-    /// Follows the service's runs, and must be called in every step.
+    /// Follows the service's runs, and must be called in every full step.
     mutating func advance(hasRun: Bool, isProven: Bool) {
         if !hasRun { onTrial = current }
         guard isProven else { return }
