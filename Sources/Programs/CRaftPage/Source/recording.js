@@ -229,6 +229,7 @@ function changesOf(event) {
 
 /** A short name for what a datagram is. */
 function kindOf(says) {
+  if (says.piece !== undefined) return "piece";
   const isReply = says.reply !== undefined;
   const body = says.reply ?? says.args ?? {};
   switch (says.rpc) {

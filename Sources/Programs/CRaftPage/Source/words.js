@@ -181,6 +181,7 @@ const DATAGRAMS = {
   putReply: { label: "", family: "append", rule: "command", what: "The store says what has become of a write." },
   members: { label: "members", family: "append", rule: "members", what: "SetMembers: a peer passes its record of the members on." },
   GetState: { label: "which cluster?", family: "probe", rule: "members", what: "GetState: a peer asks an unknown machine which history it has, so that no second cluster arises." },
+  piece: { label: "piece", family: "append", rule: "command", what: "A piece of an AppendEntries that is too long for one datagram. The follower joins the pieces." },
   challenge: { label: "prove it", family: "probe", rule: "challenge", what: "Challenge: what you said is signed with the right key, but it may be old. Say it again, in a new session." },
   refused: { label: "nobody here", family: "refused", rule: "refusal", what: "The host says that no process listens there (connection refused)." },
 };
