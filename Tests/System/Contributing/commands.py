@@ -132,10 +132,10 @@ def a_table_that_could_lose_a_step_or_wait_for_ever_is_refused():
         check((done.returncode, steps) == (1, []) and "in .ci/steps, extra" in done.stderr, done)
 
 
-def the_ten_longest_steps_are_listed():
-    done, _ = ci(table=TABLE | {f"more{number}": "last -" for number in range(5)}, four="sleep 3")
-    listed = re.findall(r"^ +\d+ s  (\w+)$", done.stdout, re.MULTILINE)
-    check(len(listed) == 10 and "four" in listed, done)
+def every_step_is_listed_with_its_times():
+    done, steps = ci(four="sleep 1")
+    times = {name: int(wall) for wall, name in re.findall(r"^ +(\d+) s +\d+ s  (\w+)$", done.stdout, re.MULTILINE)}
+    check(set(times) == {*steps, "four"} and times["four"] >= 1, done)
 
 
 def ctrl_c_stops_every_lane():
@@ -207,7 +207,7 @@ def main():
                  a_failure_or_a_skipped_test_holds_back_only_the_steps_that_need_it,
                  one_run_names_the_failures_of_all_lanes, a_step_is_not_run_if_a_need_of_its_need_has_failed,
                  a_process_that_a_step_leaves_behind_does_not_hold_up_the_run,
-                 a_table_that_could_lose_a_step_or_wait_for_ever_is_refused, the_ten_longest_steps_are_listed,
+                 a_table_that_could_lose_a_step_or_wait_for_ever_is_refused, every_step_is_listed_with_its_times,
                  ctrl_c_stops_every_lane, steps_can_be_interrupted,
                  zero_turns_the_long_tests_off, raft_only_takes_modules_and_tests_without_a_module,
                  raft_only_takes_all_tests_of_the_algorithm, a_plain_swift_test_needs_no_symbolic_link,
