@@ -40,7 +40,8 @@ extension RaftServer {
             let reception = authentication.authenticator?.receiveDatagram(
                 datagram.bytes, from: peer.number, at: step.now - .zero, using: &step.secrets)
         else { return nil }
-        // The peer has restarted, and may no longer join pieces, so a long request is not repeated.
+        // After a challenge, `replies` repeats the latest requests. A long one is left out, because
+        // the peer has restarted, and may no longer join pieces.
         for reply in reception.replies where reply.count <= settings.datagramBytes {
             let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: step.now)
             enqueueDatagram(reply, to: endpoint, &step)

@@ -3,10 +3,13 @@ internal import Raft
 /// Decides when a peer that is busy with writes must look after everything else.
 ///
 /// A full step *supervises*: it checks the members, the placement, the outages and the leader's
-/// work. That costs more than the write itself, and one write takes four steps on the leader. So a
+/// work. That is a large part of a step's cost, and one write takes four steps on the leader. So a
 /// step that only replicates entries is *routine*, and leaves the supervision to a later step, at
 /// most 10 ms after the previous one. Any other input, any timer, and any result other than a
 /// commit leads to a full step. A peer without writes takes only full steps.
+///
+/// Suppose that the leader supervises at 0 ms, and handles a single write from 2 to 3 ms. Those
+/// steps are routine, and a tick at 10 ms catches up. A query at 5 ms would catch up earlier.
 struct SupervisionSchedule: Hashable, Sendable {
     private var nextTime = Instant.zero
     private var isPostponed = false
@@ -61,6 +64,7 @@ extension RaftServer {
         proposeCommands(&step)
         serveClients(&step)
         checkIfStateMachineCaughtUp()
+        // If the calls above have had another result, such as a log line, supervise right away.
         supervision.postpone(until: step.isRoutine ? nil : step.now)
         return true
     }

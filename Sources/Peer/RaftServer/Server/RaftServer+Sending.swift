@@ -67,7 +67,8 @@ extension RaftServer {
             if reply.fitness.failure == nil, mayHaveExitedAfterFailure {
                 reply.fitness.failure = .init(.run, in: reply.term)
             }
-            // A cluster that only elects has no entries, and its replies need not grow.
+            // Without entries there is nothing to join, so the reply omits the flag. A peer with
+            // larger datagrams, as in the lab, does not need pieces.
             let hasEntries = reply.match ?? .zero > .zero
             reply.joinsPieces = hasEntries && settings.datagramBytes == Limits.datagramBytes
             return .appendEntriesReply(reply)
