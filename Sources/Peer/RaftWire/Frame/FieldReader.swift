@@ -21,7 +21,7 @@ struct FieldReader {
     }
 
     /// Returns whether the field is present and not null.
-    private func hasValue(_ field: String) -> Bool {
+    func hasValue(_ field: String) -> Bool {
         self[field].map { !document.isNull($0) } ?? false
     }
 

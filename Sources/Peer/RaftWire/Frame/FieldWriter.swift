@@ -3,7 +3,17 @@ internal import Raft
 
 /// Writes typed values as the fields of a JSON object in an outgoing datagram.
 struct FieldWriter {
-    private var json = JSONWriter()
+    var json = JSONWriter()
+
+    /// Whether the fields are for `raftctl state --json`, and not for a datagram.
+    private(set) var isPrinting = false
+
+    init() {}
+
+    init(printingTo json: JSONWriter) {
+        self.json = json
+        isPrinting = true
+    }
 
     /// Returns the bytes of the finished object.
     consuming func finish() -> [UInt8] { json.finish() }

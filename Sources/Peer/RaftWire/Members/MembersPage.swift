@@ -50,7 +50,8 @@ extension MembersPage: ReplyBody {
     init(_ fields: FieldReader) throws(WireError) {
         if let file = try fields.configurationDigest() {
             self = .first(
-                file, waitingFor: try fields.changeBlocker(), try fields.foreignPeer())
+                file, waitingFor: try fields.changeBlocker(),
+                try ForeignPeer.read(from: fields, "stranger"))
         } else {
             self = .piece(try MembershipRecord.readPiece(from: fields))
         }
@@ -63,7 +64,7 @@ extension MembersPage: ReplyBody {
             fields.writeIfPresent(waitingFor?.sentence, "waitingFor")
             fields.writeIfPresent(waitingFor?.code?.rawValue, "waitingCode")
             try fields.writeIfPresent(waitingFor?.peer, "waitingPeer")
-            try fields.writeIfPresent(stranger)
+            try stranger?.write(to: &fields, "stranger")
         case .piece(let piece): try piece.write(to: &fields)
         }
     }

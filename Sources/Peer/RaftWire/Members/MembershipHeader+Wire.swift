@@ -28,27 +28,19 @@ extension FieldWriter {
     }
 }
 
-extension FieldReader {
-    /// Reads the fields that describe a foreign peer.
-    ///
-    /// A foreign peer is a machine that uses the cluster's name, but is not accepted as a member.
-    /// The result is `nil` if the fields are absent, or if they name a kind of foreign peer that
-    /// this release does not know.
-    func foreignPeer() throws(WireError) -> ForeignPeer? {
-        guard contains("stranger") else { return nil }
-        let fields = try object("stranger")
-        guard let kind = ForeignPeer.Kind(rawValue: try fields.text("kind")) else { return nil }
+extension ForeignPeer: FieldValue {
+    static func read(from outer: FieldReader, _ key: String) throws(WireError) -> Self? {
+        guard outer.contains(key) else { return nil }
+        let fields = try outer.object(key)
+        guard let kind = Kind(rawValue: try fields.text("kind")) else { return nil }
         return ForeignPeer(kind, id: try fields.number("id"), at: try fields.text("address"))
     }
-}
 
-extension FieldWriter {
-    mutating func writeIfPresent(_ foreignPeer: ForeignPeer?) throws(WireError) {
-        guard let foreignPeer else { return }
-        try writeNestedObject("stranger") { fields throws(WireError) in
-            fields.write(foreignPeer.kind.rawValue, "kind")
-            try fields.write(foreignPeer.id, "id")
-            fields.write(foreignPeer.address, "address")
+    func write(to fields: inout FieldWriter, _ key: String) throws(WireError) {
+        try fields.writeNestedObject(key) { fields throws(WireError) in
+            fields.write(kind.rawValue, "kind")
+            try fields.write(id, "id")
+            fields.write(address, "address")
         }
     }
 }

@@ -1,3 +1,4 @@
+internal import RaftJSON
 package import Raft
 
 /// A failback that waits for something whose end is not known.
@@ -11,10 +12,10 @@ package struct BlockedFailback: Hashable, Sendable {
     }
 }
 
-extension FieldReader {
+extension BlockedFailback: ListItem {
     /// Reads items such as `2:coldPeer`, and skips those that only a later release understands.
-    func blockedFailbacks() throws(WireError) -> [BlockedFailback] {
-        let items = try textIfPresent("failbackBlockers")?.split(separator: ",") ?? []
+    static func readList(from fields: FieldReader, _ key: String) throws(WireError) -> [Self] {
+        let items = try fields.textIfPresent(key)?.split(separator: ",") ?? []
         return items.compactMap { item in
             let words = item.split(separator: ":")
             guard words.count == 2, let id = UInt64(words[0]), id <= Limits.maximumNumber,
@@ -23,12 +24,14 @@ extension FieldReader {
             return BlockedFailback(to: NodeID(id), by: blocker)
         }
     }
-}
 
-extension FieldWriter {
-    mutating func write(_ failbacks: [BlockedFailback]) {
-        guard !failbacks.isEmpty else { return }
-        let items = failbacks.map { "\($0.target):\($0.blocker.rawValue)" }
-        write(items.joined(separator: ","), "failbackBlockers")
+    static func write(_ list: [Self], to fields: inout FieldWriter, _ key: String) {
+        guard fields.isPrinting else {
+            let items = list.map { "\($0.target):\($0.blocker.rawValue)" }
+            return fields.write(items.joined(separator: ","), key)
+        }
+        fields.json.writeObject(key) { json in
+            for item in list { json.write(item.blocker.rawValue, "\(item.target)") }
+        }
     }
 }

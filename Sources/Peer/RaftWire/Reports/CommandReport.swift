@@ -78,6 +78,9 @@ package struct CommandReport: Hashable, Sendable {
     /// It is `nil` if the peer runs without `--standby`, or is a witness that never leads.
     package var standby: StandbyState?
 
+    /// The state of a standby that is still waiting to take over, or `nil` if there is none.
+    package var waitingStandby: StandbyState? { standby == .answered ? nil : standby }
+
     /// The process id of the service's command.
     ///
     /// It is `nil` while the command is not running.
@@ -293,96 +296,70 @@ package struct CommandReport: Hashable, Sendable {
     }
 }
 
-extension CommandReport: WireObject {
-    init(_ fields: FieldReader) throws(WireError) {
-        self.init(
-            state: try fields.enumCase("state"), processID: try fields.numberIfPresent("pid"),
-            timeInState: try fields.milliseconds("since"), exits: try fields.number("exits"),
-            lastStatus: try fields.numberIfPresent("lastStatus"),
-            timeUntilRestart: try fields.millisecondsIfPresent("nextTry"))
-        error = try fields.serviceError("reason", "output")
-        isAddressOnly = try fields.flagIfPresent("onlyIPs")
-        check = try fields.textIfPresent("check").flatMap(CheckState.init)
-        failures = try fields.numberIfPresent("failures")
-        startDoubt = try fields.textIfPresent("doubt")
-        failedCheck = try fields.flagIfPresent("failedCheck")
-        hasLostGuard = try fields.flagIfPresent("lostGuard")
-        killedTerm = try fields.numberIfPresent("killedTerm")
-        hasCheckTimedOut = try fields.flagIfPresent("slowCheck")
-        interruptions = try fields.numberIfPresent("interruptions")
-        suggestedElectionTimeout = try fields.millisecondsIfPresent("sparingTimeout")
-        cleanupFailure = try fields.textIfPresent("cleanup")
-        mayEscape = try fields.flagIfPresent("mayEscape")
-        isUnchecked = try fields.flagIfPresent("unchecked")
-        uncountedCheckError = try fields.serviceError("lastCheck", "lastOutput")
-        isCheckOverdue = try fields.flagIfPresent("overdue")
-        isSystemdSilent = try fields.flagIfPresent("systemdSilent")
-        mayBeDown = try fields.flagIfPresent("mayBeDown")
-        for warning in UnitWarning.allCases where try fields.flagIfPresent(warning.wireKey) {
-            unitWarnings.insert(warning)
-        }
-        unit = try fields.textIfPresent("unit")
-        unitFailure = try fields.unitFailure()
-        ungatedUnit = try fields.textIfPresent("ungated")
-        pathThatExposesRoot = try fields.textIfPresent("rootGate")
-        checkFindsPeer = try fields.flagIfPresent("checkFindsPeer")
-        hasTooManyAddresses = try fields.flagIfPresent("tooManyIPs")
-        addresses = try fields.textIfPresent("ips")
-        holdsAddresses = try fields.flagIfPresent("hasIPs")
-        hasStrayAddress = try fields.flagIfPresent("strayIP")
-        isUnfit = try fields.flagIfPresent("unfit")
-        failing = try fields.textIfPresent("failing").flatMap(Fitness.FailureReason.init)
-        standby = try fields.textIfPresent("standby").flatMap(StandbyState.init)
-        passOverReason = try fields.textIfPresent("passedOver").flatMap(PassOverReason.init)
-        commandEndInPause = try fields.textIfPresent("onExit")
-        hasWorkReturned = try fields.flagIfPresent("returned")
-        reportedHealth =
-            try fields.contains("health") ? ServiceHealth(fields.object("health")) : nil
-    }
+extension CommandReport: Report {
+    static let blank = CommandReport(state: .idle, timeInState: .zero)
 
-    func write(to fields: inout FieldWriter) throws(WireError) {
-        fields.write(state.rawValue, "state")
-        try fields.writeIfPresent(processID, "pid")
-        try fields.write(timeInState, "since")
-        try fields.write(exits, "exits")
-        try fields.writeIfPresent(lastStatus, "lastStatus")
-        try fields.writeIfPresent(timeUntilRestart, "nextTry")
-        fields.writeServiceError(error, "reason", "output")
-        fields.writeIfSet(isAddressOnly, "onlyIPs")
-        fields.writeIfPresent(check?.rawValue, "check")
-        try fields.writeIfPresent(failures, "failures")
-        fields.writeIfPresent(startDoubt, "doubt")
-        fields.writeIfSet(failedCheck, "failedCheck")
-        fields.writeIfSet(hasLostGuard, "lostGuard")
-        try fields.writeIfPresent(killedTerm, "killedTerm")
-        fields.writeIfSet(hasCheckTimedOut, "slowCheck")
-        try fields.writeIfPresent(interruptions, "interruptions")
-        try fields.writeIfPresent(suggestedElectionTimeout, "sparingTimeout")
-        fields.writeIfPresent(cleanupFailure, "cleanup")
-        fields.writeIfSet(mayEscape, "mayEscape")
-        fields.writeIfSet(isUnchecked, "unchecked")
-        fields.writeServiceError(uncountedCheckError, "lastCheck", "lastOutput")
-        fields.writeIfSet(isCheckOverdue, "overdue")
-        fields.writeIfSet(isSystemdSilent, "systemdSilent")
-        fields.writeIfSet(mayBeDown, "mayBeDown")
-        for warning in UnitWarning.allCases {
-            fields.writeIfSet(unitWarnings.contains(warning), warning.wireKey)
-        }
-        fields.writeIfPresent(unit, "unit")
-        fields.writeUnitFailure(unitFailure)
-        fields.writeIfPresent(ungatedUnit, "ungated")
-        fields.writeIfPresent(pathThatExposesRoot, "rootGate")
-        fields.writeIfSet(checkFindsPeer, "checkFindsPeer")
-        fields.writeIfPresent(addresses, "ips")
-        fields.writeIfSet(holdsAddresses, "hasIPs")
-        fields.writeIfSet(hasStrayAddress, "strayIP")
-        fields.writeIfSet(hasTooManyAddresses, "tooManyIPs")
-        fields.writeIfSet(isUnfit, "unfit")
-        fields.writeIfPresent(failing?.rawValue, "failing")
-        fields.writeIfPresent(standby?.rawValue, "standby")
-        fields.writeIfPresent(passOverReason?.rawValue, "passedOver")
-        fields.writeIfPresent(commandEndInPause, "onExit")
-        fields.writeIfSet(hasWorkReturned, "returned")
-        if let reportedHealth { try fields.write(reportedHealth, "health") }
+    static let fields: [ReportField<Self>] = [
+        .init("state", \.state, .required),
+        .init("pid", \.processID, json: .always),
+        .init("since", \.timeInState, .required),
+        .init("exits", \.exits, .required),
+        .init("lastStatus", \.lastStatus, json: .always),
+        .init("nextTry", \.timeUntilRestart, json: .always),
+        .init("reason", \.error, json: .always),
+        .init("output", \.error.checkOutput, json: .never),
+        .init("onlyIPs", \.isAddressOnly, json: .named("addressOnly")),
+        .init("check", \.check),
+        .init("failures", \.failures),
+        .init("doubt", \.startDoubt),
+        .init("failedCheck", \.failedCheck),
+        .init("lostGuard", \.hasLostGuard),
+        .init("killedTerm", \.killedTerm, json: .never),
+        .init("slowCheck", \.hasCheckTimedOut, json: .never),
+        .init("interruptions", \.interruptions),
+        .init("sparingTimeout", \.suggestedElectionTimeout),
+        .init("cleanup", \.cleanupFailure),
+        .init("mayEscape", \.mayEscape),
+        .init("unchecked", \.isUnchecked),
+        .init("lastCheck", \.uncountedCheckError),
+        .init("lastOutput", \.uncountedCheckError.checkOutput, json: .never),
+        .init("overdue", \.isCheckOverdue, json: .never),
+        .init("systemdSilent", \.isSystemdSilent),
+        .init("mayBeDown", \.mayBeDown),
+        .init("lacksGate", \.[has: .lacksGate]),
+        .init("unstoppable", \.[has: .unstoppableWork], json: .named("unstoppableWork")),
+        .init("leavesContainer", \.[has: .leavesContainer]),
+        .init("oldGate", \.[has: .outdatedGate], json: .named("gateOutdated")),
+        .init("unit", \.unit, json: .never),
+        .init("failedUnit", \.unitFailure, json: .never),
+        .init("ungated", \.ungatedUnit, json: .never),
+        .init("rootGate", \.pathThatExposesRoot, json: .named("gateExposesRoot")),
+        .init("checkFindsPeer", \.checkFindsPeer),
+        .init("ips", \.addresses, json: .named("floatingIPs")),
+        .init("hasIPs", \.holdsAddresses, json: .never),
+        .printed("holdsFloatingIPs") { $0.addresses == nil ? nil : $0.holdsAddresses },
+        .init("strayIP", \.hasStrayAddress, json: .named("strayFloatingIP")),
+        .init("tooManyIPs", \.hasTooManyAddresses, json: .named("tooManyFloatingIPs")),
+        .init("unfit", \.isUnfit),
+        .init("failing", \.failing),
+        .init("standby", \.standby, json: .never),
+        .printed("standby") { $0.waitingStandby },
+        .init("passedOver", \.passOverReason, json: .never),
+        .init("onExit", \.commandEndInPause, json: .never),
+        .init("returned", \.hasWorkReturned),
+        .init("health", \.reportedHealth, json: .never),
+        .printed("proven") { $0.reportedHealth?.isProven == true ? true : nil },
+        .printed("failedTrial") { $0.health.hasFailedTrial ? true : nil },
+    ]
+
+    private subscript(has warning: UnitWarning) -> Bool {
+        get { unitWarnings.contains(warning) }
+        set { if newValue { unitWarnings.insert(warning) } else { unitWarnings.remove(warning) } }
     }
 }
+
+extension CommandReport.State: FieldValue {}
+extension CommandReport.CheckState: FieldValue {}
+extension CommandReport.StandbyState: FieldValue {}
+extension CommandReport.PassOverReason: FieldValue {}
+extension Fitness.FailureReason: FieldValue {}

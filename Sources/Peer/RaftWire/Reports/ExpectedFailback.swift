@@ -13,7 +13,7 @@ package struct ExpectedFailback: Hashable, Sendable {
     }
 }
 
-extension ExpectedFailback: WireObject {
+extension ExpectedFailback: WireObject, FieldValue {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(to: try fields.number("to"), after: try fields.milliseconds("in"))
     }

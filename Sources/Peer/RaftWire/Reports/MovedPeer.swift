@@ -20,29 +20,24 @@ package struct MovedPeer: Hashable, Sendable {
     }
 }
 
-extension FieldReader {
-    func movedPeers() throws(WireError) -> [MovedPeer] {
-        let entries = try textIfPresent("moved")?.split(separator: ",") ?? []
+/// An item looks like `2@10.0.0.2:7001`.
+extension MovedPeer: ListItem {
+    static func readList(from fields: FieldReader, _ key: String) throws(WireError) -> [Self] {
+        let entries = try fields.textIfPresent(key)?.split(separator: ",") ?? []
         var peers: [MovedPeer] = []
         for entry in entries.prefix(MovedPeer.maximumPerReport) {
             let words = entry.split(separator: "@")
             guard words.count == 2, let number = UInt64(words[0]),
                 number <= Limits.maximumNumber
             else {
-                throw malformedError("moved")
+                throw fields.malformedError(key)
             }
             peers.append(MovedPeer(NodeID(number), at: String(words[1])))
         }
         return peers
     }
-}
 
-extension FieldWriter {
-    /// Writes the moved members as a comma-separated string of items such as `2@10.0.0.2:7001`.
-    ///
-    /// The field is omitted if there are none.
-    mutating func write(moved peers: [MovedPeer]) {
-        guard !peers.isEmpty else { return }
-        write(peers.map { "\($0.id)@\($0.address)" }.joined(separator: ","), "moved")
+    static func write(_ list: [Self], to fields: inout FieldWriter, _ key: String) {
+        fields.write(list.map { "\($0.id)@\($0.address)" }.joined(separator: ","), key)
     }
 }

@@ -17,16 +17,21 @@ package struct ServiceError: Hashable, Sendable, CustomStringConvertible {
     package var description: String { summary + (checkOutput.map { ": \($0)" } ?? "") }
 }
 
-extension FieldReader {
-    func serviceError(_ summary: String, _ output: String) throws(WireError) -> ServiceError? {
-        guard let summary = try textIfPresent(summary) else { return nil }
-        return ServiceError(summary, checkOutput: try textIfPresent(output))
+/// A datagram has the ``ServiceError/checkOutput`` in a field of its own.
+extension ServiceError: FieldValue {
+    static func read(from fields: FieldReader, _ key: String) throws(WireError) -> Self? {
+        try fields.textIfPresent(key).map { ServiceError($0) }
+    }
+
+    func write(to fields: inout FieldWriter, _ key: String) {
+        fields.write(fields.isPrinting ? description : summary, key)
     }
 }
 
-extension FieldWriter {
-    mutating func writeServiceError(_ error: ServiceError?, _ summary: String, _ output: String) {
-        writeIfPresent(error?.summary, summary)
-        writeIfPresent(error?.checkOutput, output)
+extension ServiceError? {
+    /// The check's output as a key path can set it, which has no effect if there is no error.
+    var checkOutput: String? {
+        get { self?.checkOutput }
+        set { self?.checkOutput = newValue }
     }
 }

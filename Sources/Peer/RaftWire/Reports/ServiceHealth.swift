@@ -117,33 +117,37 @@ package struct ServiceHealth: Hashable, Sendable {
     }
 }
 
-extension ServiceHealth: WireObject {
-    init(_ fields: FieldReader) throws(WireError) {
-        let fitness = try Fitness(fields)
-        readiness = fitness.readiness
-        failure = fitness.failure
-        isProven = try fields.flagIfPresent("proven")
-        timeSinceSeenWorking = try fields.millisecondsIfPresent("seen")
-        hasFailedTrial = try fields.flagIfPresent("failedTrial")
-        hasFailedAsLeader = try fields.flagIfPresent("failedAsLeader")
-        failedRuns = try fields.numberIfPresent("failedRuns") ?? 0
-        // A later release may send a blocker that this one does not know.
-        blocker = try fields.textIfPresent("blocker").map { Blocker(rawValue: $0) ?? .start }
-        hasLeftovers = try fields.flagIfPresent("leftovers")
-        recentlyFailedPeers = try fields.numbers("failedOn")
-        mayHaveFailed = try fields.flagIfPresent("mayHaveFailed")
-    }
+extension ServiceHealth: Report {
+    static let blank = ServiceHealth()
 
-    func write(to fields: inout FieldWriter) throws(WireError) {
-        try Fitness(readiness, failure: failure).write(to: &fields)
-        fields.writeIfSet(isProven, "proven")
-        try fields.writeIfPresent(timeSinceSeenWorking, "seen")
-        fields.writeIfSet(hasFailedTrial, "failedTrial")
-        fields.writeIfSet(hasFailedAsLeader, "failedAsLeader")
-        if failedRuns > 0 { try fields.write(failedRuns, "failedRuns") }
-        fields.writeIfPresent(blocker?.rawValue, "blocker")
-        fields.writeIfSet(hasLeftovers, "leftovers")
-        fields.write(numbers: recentlyFailedPeers, "failedOn")
-        fields.writeIfSet(mayHaveFailed, "mayHaveFailed")
+    static let fields: [ReportField<Self>] = [
+        fitnessFields,
+        .init("proven", \.isProven),
+        .init("seen", \.timeSinceSeenWorking),
+        .init("failedTrial", \.hasFailedTrial),
+        .init("failedAsLeader", \.hasFailedAsLeader),
+        .init("failedRuns", \.failedRuns),
+        .init("blocker", \.blocker),
+        .init("leftovers", \.hasLeftovers),
+        .init("failedOn", \.recentlyFailedPeers),
+        .init("mayHaveFailed", \.mayHaveFailed),
+    ]
+
+    /// The readiness and the failure, in the fields that they have between peers.
+    private static let fitnessFields = ReportField<Self>(
+        read: { fields, health throws(WireError) in
+            let fitness = try Fitness(fields)
+            health.readiness = fitness.readiness
+            health.failure = fitness.failure
+        },
+        write: { health, fields throws(WireError) in
+            try Fitness(health.readiness, failure: health.failure).write(to: &fields)
+        })
+}
+
+extension ServiceHealth.Blocker: FieldValue {
+    /// Reads a blocker, which still blocks if only a later release knows it.
+    static func read(from fields: FieldReader, _ key: String) throws(WireError) -> Self? {
+        try fields.textIfPresent(key).map { Self(rawValue: $0) ?? .start }
     }
 }

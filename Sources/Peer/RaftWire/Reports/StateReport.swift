@@ -315,127 +315,97 @@ extension RPC {
     }
 }
 
-extension StateReport: ReplyBody {
+extension StateReport: Report, ReplyBody {
     var claimedSender: NodeID? { id }
 
-    init(_ fields: FieldReader) throws(WireError) {
-        self.init(
-            id: try fields.number("id"), role: try fields.enumCase("role"),
-            term: try fields.number("term"), leader: try fields.numberOrNull("leader"),
-            votedFor: try fields.numberOrNull("votedFor"),
-            commitIndex: try fields.number("commitIndex"),
-            lastLog: try fields.logPosition("lastLogTerm", "lastLogIndex"),
-            cause: try fields.textIfPresent("cause"),
-            lease: try fields.millisecondsIfPresent("lease"),
-            mayVote: try fields.flagIfPresent("mayVote", else: true),
-            configuration: try fields.configurationDigest(),
-            key: try fields.textIfPresent("key"),
-            command: try fields.contains("command")
-                ? CommandReport(fields.object("command")) : nil)
-        reportsLeaseHeld = try fields.flagIfPresent("holdsLease")
-        electionTimer = try fields.millisecondsIfPresent("electionTimer")
-        hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
-        hasLostLeader = try fields.flagIfPresent("leaderLost")
-        if fields.contains("lostIndex") {
-            lostEntry = try fields.logPosition("lostTerm", "lostIndex")
-        }
-        isDrained = try fields.flagIfPresent("drained")
-        isRemoved = try fields.flagIfPresent("removed")
-        isPaused = try fields.flagIfPresent("paused")
-        isDiskFull = try fields.flagIfPresent("diskFull")
-        isDiskHung = try fields.flagIfPresent("diskHung")
-        diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
-        stateMachineFault = try fields.textIfPresent("stateMachine").flatMap(StateMachineFault.init)
-        let priority: UInt64? = try fields.numberIfPresent("priority")
-        self.priority = priority.map { Int(clamping: $0) }
-        awaitedPeers = try fields.numbers("awaitedPeers")
-        refusingPeers = try fields.numbers("refusingPeers")
-        silentMembers = try fields.numbers("unheard")
-        membersBeingProbed = try fields.numbers("untried")
-        replayingPeers = try fields.numbers("replayed")
-        distantFollowers = try fields.numbers("distant")
-        suggestedElectionTimeout = try fields.millisecondsIfPresent("fittingTimeout")
-        isChangingMembers = try fields.flagIfPresent("changing")
-        reloadError = try fields.textIfPresent("reloadRefused")
-        restartKeys = try fields.textIfPresent("restartKeys")
-        members = try fields.numbers("members")
-        moved = try fields.movedPeers()
-        peersWithOtherClusterID = try fields.numbers("otherHistory")
-        foreignPeer = try fields.foreignPeer()
-        mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
-        bootstrapBlocker = try fields.textIfPresent("bootstrapBlocker")
-            .flatMap(BootstrapBlocker.init)
-        acceptsUnsigned = try fields.flagIfPresent("acceptsUnsigned")
-        version = try fields.textIfPresent("version")
-        store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
-        catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
-        failback =
-            try fields.contains("failback") ? ExpectedFailback(fields.object("failback")) : nil
-        blockedFailbacks = try fields.blockedFailbacks()
-        serviceDigest = try fields.textIfPresent("svc")
-        hasFailedHook = try fields.flagIfPresent("hookFailed")
-        isShortened = try fields.flagIfPresent("shortened")
-        let isLeader = try fields.flag("isLeader")
-        guard isLeader == self.isLeader else { throw fields.malformedError("isLeader") }
+    static let blank = StateReport(
+        id: NodeID(1), role: .follower, term: .zero, leader: nil, votedFor: nil, commitIndex: .zero,
+        lastLog: .zero)
+
+    static let fields: [ReportField<Self>] = [
+        .init("id", \.id, .required, json: .never),
+        .init("role", \.role, .required),
+        .init("term", \.term, .required),
+        isLeaderField,
+        .init("leader", \.leader, .required),
+        .init("votedFor", \.votedFor, .required),
+        .init("commitIndex", \.commitIndex, .required),
+        .init("lastLog", \.lastLog, .required),
+        .init("cause", \.cause, json: .always),
+        .init("gaveWay", \.hasLeaderGivenWay),
+        .init("leaderLost", \.hasLostLeader, json: .never),
+        .init("lost", \.lostEntry, json: .never),
+        .init("lease", \.lease),
+        // Null means that there is no lease, and not that the client has not asked for it.
+        .printed("lease") { $0.holdsLease ? nil : Duration??.some(nil) },
+        .init("holdsLease", \.reportsLeaseHeld, json: .never),
+        .printed("holdsLease") { $0.holdsLease },
+        .init("electionTimer", \.electionTimer),
+        .init("mayVote", \.mayVote, .always),
+        .init("awaitedPeers", \.awaitedPeers),
+        .init("refusingPeers", \.refusingPeers, json: .never),
+        .init("unheard", \.silentMembers),
+        .init("untried", \.membersBeingProbed, json: .never),
+        .init("replayed", \.replayingPeers),
+        .init("distant", \.distantFollowers),
+        .init("fittingTimeout", \.suggestedElectionTimeout),
+        .init("changing", \.isChangingMembers, json: .never),
+        .init("reloadRefused", \.reloadError),
+        .init("restartKeys", \.restartKeys),
+        .init("members", \.members),
+        .init("moved", \.moved, json: .never),
+        .init("otherHistory", \.peersWithOtherClusterID),
+        .init("stranger", \.foreignPeer),
+        .init("bootstrap", \.mayBootstrap),
+        .init("bootstrapBlocker", \.bootstrapBlocker),
+        .init("configuration", \.configuration),
+        .init("key", \.key),
+        .init("acceptsUnsigned", \.acceptsUnsigned),
+        .init("drained", \.isDrained),
+        .init("removed", \.isRemoved),
+        .init("paused", \.isPaused),
+        .init("diskFull", \.isDiskFull),
+        .init("diskHung", \.isDiskHung),
+        .init("diskFault", \.diskFault),
+        .init("stateMachine", \.stateMachineFault),
+        .init("priority", \.priority),
+        .init("version", \.version),
+        .init("command", \.command),
+        .init("store", \.store),
+        .init("catchUp", \.catchUp),
+        .init("failback", \.failback, json: .never),
+        .init("failbackBlockers", \.blockedFailbacks),
+        .init("svc", \.serviceDigest, json: .named("serviceDigest")),
+        .init("hookFailed", \.hasFailedHook),
+        .init("shortened", \.isShortened),
+    ]
+
+    /// The field `isLeader`, which repeats the role and must agree with it.
+    private static let isLeaderField = ReportField<Self>(
+        read: { fields, report throws(WireError) in
+            guard try fields.flag("isLeader") == report.isLeader else {
+                throw fields.malformedError("isLeader")
+            }
+        }, write: { report, fields in fields.write(report.isLeader, "isLeader") })
+}
+
+extension StateReport.Role: FieldValue {}
+extension StateReport.StateMachineFault: FieldValue {}
+extension DiskFault: FieldValue {}
+extension BootstrapBlocker: FieldValue {}
+
+extension ConfigurationDigest: FieldValue {
+    static func read(from fields: FieldReader, _: String) throws(WireError) -> Self? {
+        try fields.configurationDigest()
     }
 
-    func write(to fields: inout FieldWriter) throws(WireError) {
-        try fields.write(id, "id")
-        fields.write(role.rawValue, "role")
-        try fields.write(term, "term")
-        fields.write(isLeader, "isLeader")
-        try fields.writeOrNull(leader, "leader")
-        try fields.writeOrNull(votedFor, "votedFor")
-        try fields.write(commitIndex, "commitIndex")
-        try fields.writeLogPosition(lastLog, "lastLogTerm", "lastLogIndex")
-        fields.writeIfPresent(cause, "cause")
-        fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
-        fields.writeIfSet(hasLostLeader, "leaderLost")
-        if let lostEntry { try fields.writeLogPosition(lostEntry, "lostTerm", "lostIndex") }
-        try fields.writeIfPresent(lease, "lease")
-        fields.writeIfSet(reportsLeaseHeld, "holdsLease")
-        try fields.writeIfPresent(electionTimer, "electionTimer")
-        fields.write(mayVote, "mayVote")
-        fields.write(numbers: awaitedPeers, "awaitedPeers")
-        fields.write(numbers: refusingPeers, "refusingPeers")
-        fields.write(numbers: silentMembers, "unheard")
-        fields.write(numbers: membersBeingProbed, "untried")
-        fields.write(numbers: replayingPeers, "replayed")
-        fields.write(numbers: distantFollowers, "distant")
-        try fields.writeIfPresent(suggestedElectionTimeout, "fittingTimeout")
-        fields.writeIfSet(isChangingMembers, "changing")
-        fields.writeIfPresent(reloadError, "reloadRefused")
-        fields.writeIfPresent(restartKeys, "restartKeys")
-        fields.write(numbers: members, "members")
-        fields.write(moved: moved)
-        fields.write(numbers: peersWithOtherClusterID, "otherHistory")
-        try fields.writeIfPresent(foreignPeer)
-        if !mayBootstrap { fields.write(false, "bootstrap") }
-        fields.writeIfPresent(bootstrapBlocker?.rawValue, "bootstrapBlocker")
-        try fields.writeIfPresent(configuration)
-        fields.writeIfPresent(key, "key")
-        fields.writeIfSet(acceptsUnsigned, "acceptsUnsigned")
-        fields.writeIfSet(isDrained, "drained")
-        fields.writeIfSet(isRemoved, "removed")
-        fields.writeIfSet(isPaused, "paused")
-        fields.writeIfSet(isDiskFull, "diskFull")
-        fields.writeIfSet(isDiskHung, "diskHung")
-        fields.writeIfPresent(diskFault?.rawValue, "diskFault")
-        fields.writeIfPresent(stateMachineFault?.rawValue, "stateMachine")
-        try fields.writeIfPresent(priority.map { UInt64($0) }, "priority")
-        fields.writeIfPresent(version, "version")
-        if let command { try fields.write(command, "command") }
-        if let store { try fields.write(store, "store") }
-        if let catchUp { try fields.write(catchUp, "catchUp") }
-        if let failback { try fields.write(failback, "failback") }
-        fields.write(blockedFailbacks)
-        fields.writeIfPresent(serviceDigest, "svc")
-        fields.writeIfSet(hasFailedHook, "hookFailed")
-        fields.writeIfSet(isShortened, "shortened")
+    func write(to fields: inout FieldWriter, _ key: String) throws(WireError) {
+        guard fields.isPrinting else { return try fields.writeIfPresent(self) }
+        fields.write("\(safety)-\(layout)", key)
     }
 }
 
-extension CatchUpProgress: WireObject {
+extension CatchUpProgress: WireObject, FieldValue {
     init(_ fields: FieldReader) throws(WireError) {
         if let missing: UInt64 = try fields.numberIfPresent("entries") {
             self = .entries(missing: missing)

@@ -1,3 +1,4 @@
+internal import RaftJSON
 package import Raft
 
 /// Statistics about a peer's key-value store and log, as part of that peer's ``StateReport``.
@@ -52,5 +53,24 @@ extension StoreReport: WireObject {
         guard snapshotIndex > .zero else { return }
         try fields.write(snapshotIndex, "snapshotIndex")
         try fields.write(snapshotBytes, "snapshotBytes")
+    }
+}
+
+extension StoreReport: FieldValue {
+    /// Writes the statistics, which `raftctl state --json` groups differently than a datagram.
+    func write(to fields: inout FieldWriter, _ key: String) throws(WireError) {
+        guard fields.isPrinting else { return try fields.write(self, key) }
+        fields.json.write(logBytes, "logBytes")
+        if snapshotIndex > .zero {
+            fields.json.writeObject("snapshot") {
+                $0.write(snapshotIndex.number, "index")
+                $0.write(snapshotBytes, "bytes")
+            }
+        }
+        fields.json.writeObject(key) {
+            $0.write(revision.number, "revision")
+            $0.write(keys, "keys")
+            $0.write(bytes, "bytes")
+        }
     }
 }

@@ -15,16 +15,14 @@ package struct UnitFailure: Hashable, Sendable {
     }
 }
 
-extension FieldReader {
-    func unitFailure() throws(WireError) -> UnitFailure? {
-        guard let unit = try textIfPresent("failedUnit") else { return nil }
-        return UnitFailure(unit: unit, event: try textIfPresent("unitEvent"))
+extension UnitFailure: FieldValue {
+    static func read(from fields: FieldReader, _ key: String) throws(WireError) -> Self? {
+        guard let unit = try fields.textIfPresent(key) else { return nil }
+        return UnitFailure(unit: unit, event: try fields.textIfPresent("unitEvent"))
     }
-}
 
-extension FieldWriter {
-    mutating func writeUnitFailure(_ failure: UnitFailure?) {
-        writeIfPresent(failure?.unit, "failedUnit")
-        writeIfPresent(failure?.event, "unitEvent")
+    func write(to fields: inout FieldWriter, _ key: String) {
+        fields.write(unit, key)
+        fields.writeIfPresent(event, "unitEvent")
     }
 }

@@ -1,6 +1,5 @@
 internal import RaftCommandLine
 internal import RaftVerdict
-internal import RaftWire
 
 extension Raftctl {
     /// The sections of the manual page that document the machine-readable output: JSON fields,
@@ -130,7 +129,15 @@ extension Raftctl {
             mayEscape
               In command: true if raftd has CAP_SETUID without CAP_KILL, so that the service could
               start processes that raftd cannot kill.
-            \(unitWarningEntries)
+            lacksGate
+              In command: true if a unit has no working gate, the drop-in that keeps it from
+              starting without the lease.
+            unstoppableWork
+              In command: true if a unit has work outside its control group that nothing would end.
+            leavesContainer
+              In command: true if a unit is certain to leave a container running on a former leader.
+            gateOutdated
+              In command: true if a unit's gate should be renewed.
             gateExposesRoot
               In command: if a gate, a health check, a hook or a cleanup runs as root, a path
               through which another user can become root.
@@ -243,9 +250,4 @@ extension Raftctl {
               1970.
             """),
     ]
-
-    private static var unitWarningEntries: String {
-        UnitWarning.allCases.map { "\($0.jsonKey)\n  In command: true if \($0.condition)." }
-            .joined(separator: "\n")
-    }
 }

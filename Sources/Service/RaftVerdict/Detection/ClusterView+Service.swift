@@ -294,13 +294,6 @@ extension CommandReport {
     /// How long a follower is assumed unable to take over after the service has failed on it.
     package static let cooldownAfterFailure = Duration.seconds(10)
 
-    /// The state of a standby that is still waiting to take over, which is either `warming` or
-    /// `ready`.
-    ///
-    /// A standby is a service that `--standby` starts ahead of time. The value is `nil` once the
-    /// standby has taken over, or if there is no standby.
-    package var waitingStandby: StandbyState? { standby == .answered ? nil : standby }
-
     /// The reason why a follower cannot start its service or standby, such as an old process that
     /// cannot be killed.
     ///
