@@ -23,7 +23,7 @@ package enum FailbackBlocker: String, Hashable, Sendable, CaseIterable {
     /// This peer has resigned in the last ten minutes, because the store's socket was missing.
     case missingStoreSocket
     case missingProgram
-    case silentSystemd
+    case systemdSilent = "silentSystemd"
     /// The service may depend on a unit that is still starting. This lasts for at most 150 s.
     case booting
     /// This machine could not save the service's last changes.

@@ -55,7 +55,7 @@ package struct CommandEnd: Hashable, Sendable {
         /// systemd stopped the service because the machine is shutting down.
         case shutdown
         /// systemd does not answer, and the units have no process.
-        case silentSystemd = "systemd"
+        case systemdSilent = "systemd"
     }
 
     /// How the service's main process ended.
@@ -166,7 +166,7 @@ extension CommandEnd {
         return switch reason {
         case .lease: "was \(end) (lease not renewed)"
         case .check: "was \(end) (its check failed)"
-        case .itself, .ordered, .lostGuard, .address, .shutdown, .silentSystemd: "was \(end)"
+        case .itself, .ordered, .lostGuard, .address, .shutdown, .systemdSilent: "was \(end)"
         }
     }
 
@@ -178,7 +178,7 @@ extension CommandEnd {
         case .itself where isInBackground:
             "\(text) and left processes running, which were killed: start it so that it stays in the "
                 + "foreground"
-        case .itself, .lostGuard, .address, .shutdown, .silentSystemd: text
+        case .itself, .lostGuard, .address, .shutdown, .systemdSilent: text
         case .lease: "\(text) (\(signal) sent: lease not renewed)"
         case .ordered: "\(text) (\(signal) sent)"
         case .check: "\(text) (\(signal) sent: its check failed)"

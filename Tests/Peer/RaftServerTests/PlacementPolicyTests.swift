@@ -219,7 +219,7 @@ struct PreferredPeerPlacementTests {
             $0.machine.endOfSocketResignation = end
         }
         check(.missingProgram, announces: nil) { $0.machine.isProgramMissing = true }
-        check(.silentSystemd, announces: nil) { $0.machine.isSystemdSilent = true }
+        check(.systemdSilent, announces: nil) { $0.machine.isSystemdSilent = true }
         check(.booting, announces: nil) { $0.machine.isBooting = true }
         check(.fullDisk, announces: nil) { $0.isDiskFull = true }
         check(.notReady, isReported: false, announces: nil) { $0.fitness.readiness = .warming }

@@ -55,7 +55,7 @@ struct SilentSystemdTests {
         let end =
             switch moment {
             case .starting, .activating, .running:
-                CommandEnd(nil, because: .silentSystemd, cause: cause)
+                CommandEnd(nil, because: .systemdSilent, cause: cause)
             case .stopping: CommandEnd(.status(0), because: .ordered)
             case .killing: CommandEnd.afterStopTimeout(.signal(9))
             }

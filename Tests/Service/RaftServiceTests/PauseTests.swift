@@ -149,7 +149,7 @@ import Testing
 
     @Test(
         "a paused leader stays after trouble with its address or systemd, but not at a shutdown",
-        arguments: [CommandEnd.RunEndReason.address, .silentSystemd, .shutdown])
+        arguments: [CommandEnd.RunEndReason.address, .systemdSilent, .shutdown])
     func machineTrouble(reason: CommandEnd.RunEndReason) {
         var rig = paused()
         rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: reason))))

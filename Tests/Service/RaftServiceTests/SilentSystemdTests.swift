@@ -17,7 +17,7 @@ struct SilentSystemdTests {
         if isPaused { _ = rig.sendControlRequest(.pause(true)) }
         rig.take(.guardReport(.systemd(isSilent: true)))
         // A paused guard does not give up, but it may be killed.
-        let end = CommandEnd(nil, because: .silentSystemd)
+        let end = CommandEnd(nil, because: .systemdSilent)
         let inputs: [ServiceInput] =
             isPaused ? [.guardGone, .guardReport(.ready)] : [.guardReport(.ended(Term(5), end))]
         for input in inputs { rig.take(input) }

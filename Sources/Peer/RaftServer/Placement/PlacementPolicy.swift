@@ -116,7 +116,7 @@ extension PlacementPolicy {
         waits.add(.poorLinks, if: facts.hasPoorLinks)
         waits.add(.lostLeases, for: ownWait.endAfterBadLinks - now)
         waits.add(.missingStoreSocket, for: facts.machine.endOfSocketResignation - now)
-        waits.add(.silentSystemd, if: facts.machine.isSystemdSilent)
+        waits.add(.systemdSilent, if: facts.machine.isSystemdSilent)
         waits.add(.missingProgram, if: facts.machine.isProgramMissing)
         waits.add(.booting, if: facts.machine.isBooting)
         waits.add(.fullDisk, if: facts.isDiskFull)

@@ -185,7 +185,7 @@ extension RunHistory {
         guard !isStandby else { return }
         events.append(outcome.counts(as: .failedRun) ? .failed : .stopped)
         if outcome.counts(as: .failedRun) {
-            let isStart = outcome == .failedStart || outcome == .lostSystemd
+            let isStart = outcome == .failedStart || outcome == .systemdSilent
             let failure = Fitness.ServiceFailure(isStart ? .start : .run, in: term)
             healthTracker.handle(.failed(failure), at: now)
         } else if outcome.counts(as: .disqualification) {

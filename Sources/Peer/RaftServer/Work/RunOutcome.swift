@@ -22,7 +22,7 @@ package enum RunOutcome: Hashable, Sendable {
     /// The units have no process, and systemd does not answer.
     ///
     /// This counts as a failed start, which the peer forgets when systemd answers again.
-    case lostSystemd
+    case systemdSilent
 
     /// The work has obeyed an order to stop.
     case stopped
@@ -57,7 +57,7 @@ package enum RunOutcome: Hashable, Sendable {
         case .restartedBySystemd: .init([.exit, .failedRun], outage: .failed, then: .carryOn)
         case .lostAddress: .init([.failedRun], outage: .address, then: .handOver)
         case .machineShutDown: .init([.disqualification], outage: .shutdown, then: .handOver)
-        case .lostSystemd: .init([.failedRun], outage: .systemdSilent, then: .handOver)
+        case .systemdSilent: .init([.failedRun], outage: .systemdSilent, then: .handOver)
 
         case .stopped: .init([], outage: .ended, then: .carryOn)
         case .failedWhileStopping: .init([.failedRun], outage: .failed, then: .carryOn)

@@ -76,7 +76,7 @@ extension Guard {
             )
         case (.abandoned?, .running(var run, _)):
             run.endCause = "has no process, and systemd does not answer"
-            beginKillingService(run, because: .silentSystemd, at: now, &actions)
+            beginKillingService(run, because: .systemdSilent, at: now, &actions)
         case (.gone?, .terminating(var run, let reason, _)),
             (.abandoned?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)

@@ -42,7 +42,7 @@ extension LeaderCommand {
             return peer.report(.run(.resting, in: run.term, at: now))
         }
         // The wait for a silent systemd began when the units were found empty.
-        let start = outcome == .lostSystemd ? phaseStartTime : now
+        let start = outcome == .systemdSilent ? phaseStartTime : now
         reportDown(
             outcome.consequences.outage, since: start, isCleanExit: isCleanExit, to: &peer, at: now)
     }

@@ -32,7 +32,7 @@ extension LeaderCommand {
         case .check: return run.isStopping ? .failedWhileStopping : .failedCheck
         case .address: return run.isStopping ? .failedWhileStopping : .lostAddress
         case .shutdown: return .machineShutDown
-        case .silentSystemd: return .lostSystemd
+        case .systemdSilent: return .systemdSilent
         case .ordered: return isAtLeaseEnd ? .stoppedAtLeaseEnd : .stopped
         case .lease: return hasUsedLease ? .lostLease : .missedStart
         }

@@ -40,7 +40,7 @@ extension FailbackBlocker {
     fileprivate var endInWords: String {
         switch self {
         case .missingProgram: "its program or unit is there"
-        case .silentSystemd: "systemd answers there"
+        case .systemdSilent: "systemd answers there"
         case .booting: "that machine has finished booting"
         case .fullDisk: "the disk there has room again"
         case .poorLinks: "that peer reaches a majority in time to renew a lease"

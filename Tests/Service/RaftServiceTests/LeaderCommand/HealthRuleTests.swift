@@ -52,12 +52,12 @@ struct HealthRuleTests {
     @Test("a failed start is forgotten when its own cause is gone, and not for another repair")
     func repairs() {
         let answer = CommandEvent.report(.systemd(isSilent: false))
-        let giveUp = CommandEvent.all(.manage, .silence, .end(.silentSystemd, nil))
+        let giveUp = CommandEvent.all(.manage, .silence, .end(.systemdSilent, nil))
         let refused = CommandEvent.all(.manage, .cannotStart)
         let failedStart = "failure start in term 5, failedRuns 1"
         health.expect(.units, [giveUp, answer], "failedRuns 1")
         health.expect(
-            .units, [.manage, .end(.silentSystemd, nil), .silence],
+            .units, [.manage, .end(.systemdSilent, nil), .silence],
             "\(failedStart), blocker program")
         health.expect(.units, [refused, .silence, answer], "\(failedStart), blocker start")
         health.expect(.command, [refused, .findProgram], "\(failedStart), blocker start")
