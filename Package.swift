@@ -206,7 +206,8 @@ let package = Package(
             "RaftPOSIX", "RaftResources"),
         tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(
-            of: "Service/RaftService", "Raft", "RaftAuthentication", "RaftGuard", "RaftServer",
+            of: "Service/RaftService", "Raft", "RaftAuthentication", "RaftClient", "RaftGuard",
+            "RaftServer",
             "RaftService", "RaftStore", "RaftWire"),
         tests(
             of: "Service/RaftStoreHTTP", "Raft", "RaftHTTP", "RaftServer", "RaftService",

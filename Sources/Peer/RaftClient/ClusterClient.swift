@@ -96,8 +96,10 @@ package final class ClusterClient {
         // The sequence number is random, so that only a program that sees the request can forge a
         // reply.
         let sequence = UInt64.random(in: 1..<1 << 52)
-        return PeerQuery(
+        var query = PeerQuery(
             of: configuration.peers.count, query, policy, sequence: sequence, at: .now)
+        query.wantsCheckOutput = wantsCheckOutput
+        return query
     }
 
     /// Runs one step of a query: sends the requests that are due, waits for replies or errors, and
@@ -129,8 +131,7 @@ package final class ClusterClient {
         }
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receiveEvents(
-            until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output
-        ).map { wantsCheckOutput ? $0 : $0.withoutCheckOutput }
+            until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
         for event in events { silence.record(event) }
         let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
         for index in queries.indices {

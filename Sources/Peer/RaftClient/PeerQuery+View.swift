@@ -67,7 +67,10 @@ extension PeerQuery.Target {
         if let unreachable { return .unreachable(unreachable) }
         guard let received = replies.last, case .state(var report) = received.reply
         else { return .unreachable(.noAnswer) }
-        if let limit, now - received.arrivalTime > limit { return .unreachable(.noAnswer) }
+        // The pieces of a long report, and those of the next one, each take another round trip.
+        let roundTrip = min(received.arrivalTime - received.requestTime, .milliseconds(400))
+        let age = now - received.arrivalTime - min(received.timeForPieces, roundTrip) * 2
+        if let limit, age > limit { return .unreachable(.noAnswer) }
         report.electionTimer = report.electionTimer.map {
             max(.zero, $0 - (now - received.arrivalTime))
         }

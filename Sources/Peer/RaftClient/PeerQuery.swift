@@ -9,7 +9,8 @@ package import RaftWire
 ///
 /// A request that gets no reply is resent with the same sequence number. Each reply therefore
 /// counts only once, even if the network duplicates it. If a reply says that another page follows,
-/// the query requests that page too, and from a distant peer also later ones (`ReadAhead`). The
+/// the query requests that page too, and from a distant peer also later ones (`ReadAhead`). A long
+/// state report counts as a reply only once all of its pieces have arrived. The
 /// ``RetryPolicy`` sets the delays, and decides whether the query ends after one reply from each
 /// peer or keeps polling.
 package struct PeerQuery: Sendable {
@@ -37,6 +38,9 @@ package struct PeerQuery: Sendable {
 
         /// Whether the client has already asked again to leave more room for a state report.
         fileprivate var hasRepeatedLongRequest = false
+
+        /// The shortened state report whose pieces are being fetched, and those that have arrived.
+        fileprivate var longReport: (shortened: ReceivedReply, pieces: PayloadAssembler)?
 
         /// The time at which to send the next request.
         ///
@@ -71,7 +75,9 @@ package struct PeerQuery: Sendable {
                 usesShortDatagrams
                 ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
             // A reply is never longer than its request, and a report often needs more room.
-            if query.asksForState, attempt == 0 { bytes = Limits.datagramBytes }
+            if pending.first?.query.asksForState == true, attempt == 0 {
+                bytes = Limits.datagramBytes
+            }
             nextSendTime = now + (pageRoundTrip ?? .zero) + policy.retryDelay(after: attempt)
             attempt += 1
             return pending.map {
@@ -101,6 +107,9 @@ package struct PeerQuery: Sendable {
         package var reply: Reply
         package let arrivalTime: Instant
         package let requestTime: Instant
+
+        /// How long it took after `arrivalTime` to fetch the pieces of a long report.
+        var timeForPieces = Duration.zero
     }
 
     /// A request that is due to be sent to one peer.
@@ -138,15 +147,6 @@ package struct PeerQuery: Sendable {
                 index
             }
         }
-
-        /// The event without anything that a health check has printed.
-        var withoutCheckOutput: Self {
-            guard case .reply(.state(var report), let index, let sequence) = self else {
-                return self
-            }
-            report.command?.removeCheckOutput()
-            return .reply(.state(report), from: index, sequence: sequence)
-        }
     }
 
     /// The average time between two requests for pages, because a peer allows a burst, and then
@@ -159,8 +159,14 @@ package struct PeerQuery: Sendable {
     /// The longest that a peer that has begun its reply gets for a part, besides the round trip.
     private static let partTimeout = Duration.seconds(2)
 
+    /// How often a client asks for a piece of a long report, before it asks for a new report.
+    private static let attemptsPerPiece = 25
+
     /// The progress of the query for each peer, in the order of the client's configuration.
     package private(set) var targets: [Target]
+
+    /// Whether reports may have the output of a health check, which can hold a secret.
+    var wantsCheckOutput = true
 
     private(set) var policy: RetryPolicy
     private var lastSequence: UInt64
@@ -199,7 +205,9 @@ package struct PeerQuery: Sendable {
     /// on a lossy link, one of a hundred pages needs many attempts.
     package func extending(_ deadline: Instant) -> Instant {
         let partTimeout = min((max(deadline, startTime) - startTime) * 2, Self.partTimeout)
-        return targets.compactMap { target in
+        // A poll may be under way at any time, so only a peer's first reply gets more time.
+        let awaited = targets.filter { policy.pollInterval == nil || $0.replies.isEmpty }
+        return awaited.compactMap { target in
             target.lastProgressTime.map { $0 + (target.pageRoundTrip ?? .zero) + partTimeout }
         }.reduce(deadline, max)
     }
@@ -209,6 +217,10 @@ package struct PeerQuery: Sendable {
         targets.indices.flatMap { index -> [Request] in
             guard let nextSendTime = targets[index].nextSendTime, nextSendTime <= now else {
                 return []
+            }
+            if targets[index].longReport != nil, targets[index].attempt == Self.attemptsPerPiece {
+                targets[index].longReport = nil
+                scheduleRequests([targets[index].query], to: index, at: now)
             }
             return targets[index].makeRequests(to: index, policy, at: now)
         }
@@ -258,17 +270,55 @@ package struct PeerQuery: Sendable {
     private mutating func handle(_ reply: Reply, to asked: Query, from index: Int, at now: Instant)
     {
         targets[index].lastProgressTime = now
-        if case .state(let report) = reply, report.isShortened,
-            repeatLongRequest(to: index, at: now)
-        {
-            return
-        }
         targets[index].unreachable = nil
         let received = ReceivedReply(
             reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
-        if asked.asksForPage { targets[index].measurePath(with: received) }
-        targets[index].readAhead.add(received, answering: asked)
-        collectReplies(from: index, at: now)
+        switch reply {
+        case .state(let report) where report.isShortened:
+            guard let whole = report.whole else { return askAgainOrAccept(received, index, now) }
+            targets[index].longReport = (received, whole.makeAssembler())
+            scheduleRequests(whole.queries, to: index, at: now)
+        case .state: acceptReport(received, from: index, at: now)
+        case .statePiece(let piece): addToLongReport(piece, from: index, at: now)
+        default:
+            if asked.asksForPage { targets[index].measurePath(with: received) }
+            targets[index].readAhead.add(received, answering: asked)
+            collectReplies(from: index, at: now)
+        }
+    }
+
+    /// Adds a piece to a peer's long report, and accepts the report once it is whole.
+    private mutating func addToLongReport(_ reply: StatePiece, from index: Int, at now: Instant) {
+        guard let shortened = targets[index].longReport?.shortened else { return }
+        guard case .piece(let piece) = reply else { return askAgainOrAccept(shortened, index, now) }
+        targets[index].longReport?.pieces.add(piece)
+        guard targets[index].pending.isEmpty else { return }
+        guard let report = targets[index].longReport?.pieces.payload.flatMap(StateReport.init),
+            report.id == shortened.reply.claimedSender
+        else { return askAgainOrAccept(shortened, index, now) }
+        // The report shows the moment of the first reply, so its age and its lease count from then.
+        var whole = shortened
+        whole.reply = .state(report)
+        whole.timeForPieces = now - shortened.arrivalTime
+        acceptReport(whole, from: index, at: now)
+    }
+
+    /// Asks once more for a report whose rest cannot be fetched, and then settles for what came.
+    private mutating func askAgainOrAccept(_ shortened: ReceivedReply, _ index: Int, _ now: Instant)
+    {
+        if !repeatLongRequest(to: index, at: now) { acceptReport(shortened, from: index, at: now) }
+    }
+
+    private mutating func acceptReport(_ received: ReceivedReply, from index: Int, at now: Instant)
+    {
+        guard case .state(var report) = received.reply else { return }
+        if !wantsCheckOutput { report.command?.removeCheckOutput() }
+        if !report.isShortened { targets[index].hasRepeatedLongRequest = false }
+        var received = received
+        received.reply = .state(report)
+        targets[index].replies = [received]
+        targets[index].longReport = nil
+        scheduleNextPollOrStop(index, now)
     }
 
     /// Moves the pages whose turn has come to the peer's replies, and asks for the missing ones.

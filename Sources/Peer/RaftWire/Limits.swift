@@ -20,9 +20,11 @@ package enum Limits {
     /// The size in bytes to which a client pads a short query with spaces.
     ///
     /// No reply may be longer than its query, or else an attacker could forge a sender address and
-    /// use a peer to amplify traffic. This size leaves room for the reply to GetState, including
-    /// the statistics of a full store.
+    /// use a peer to amplify traffic. This size leaves room for an ordinary reply to GetState.
     package static let queryBytes = 768
+
+    /// The length in bytes at which a peer cuts an error message in its state report.
+    package static let reportedTextBytes = 1_000
 
     /// The largest number that a datagram may contain.
     ///

@@ -21,6 +21,9 @@ package enum Query: Hashable, Sendable {
     /// other members (`GetState` with `paths`).
     case paths
 
+    /// Asks for the piece of a ``LongReport`` that begins at a byte offset (`GetStatePiece`).
+    case statePiece(of: UInt64, from: Int)
+
     /// Asks the leader to hand over leadership to the given peer (`Transfer`).
     ///
     /// If the id is `nil`, the leader picks the best successor.
@@ -118,6 +121,14 @@ package enum Query: Hashable, Sendable {
                 { fields in
                     fields.write(false, "lease")
                     fields.write(true, "paths")
+                }
+            )
+        case .statePiece(let report, let offset):
+            (
+                .getStatePiece,
+                { fields throws(WireError) in
+                    try fields.write(report, "report")
+                    try fields.write(UInt64(offset), "from")
                 }
             )
         case .transfer(let to):

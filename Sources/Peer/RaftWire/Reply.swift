@@ -5,6 +5,9 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/state``, ``Query/lease`` and ``Query/paths``.
     case state(StateReport)
 
+    /// The reply to ``Query/statePiece(of:from:)``.
+    case statePiece(StatePiece)
+
     /// The reply to ``Query/transfer(to:)``.
     case transfer(ControlReply)
 
@@ -60,6 +63,7 @@ package enum Reply: Hashable, Sendable {
     var wireForm: (rpc: RPC, report: any ReplyBody) {
         switch self {
         case .state(let report): (.getState, report)
+        case .statePiece(let piece): (.getStatePiece, piece)
         case .transfer(let report): (.transfer, report)
         case .drain(let report): (.drain, report)
         case .undrain(let report): (.undrain, report)

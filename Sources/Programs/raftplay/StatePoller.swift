@@ -37,7 +37,8 @@ final class StatePoller {
         guard now >= deadline else { return }
         deadline = now + Self.interval
         round += 1
-        let query = try codec.encode(.query(.state, sequence: round))
+        let query = try codec.encode(
+            .query(.state, sequence: round), maximumBytes: Limits.datagramBytes)
         // Queries to a frozen peer would pile up in its socket.
         for peer in peers where peer.isRunning { _ = socket.send(query, to: peer.privateAddress) }
     }

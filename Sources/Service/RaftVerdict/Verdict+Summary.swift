@@ -161,7 +161,7 @@ extension Verdict: CustomStringConvertible {
     /// The wording is cautious if the service could still be running on an unreachable machine.
     private var serviceDownPhrase: String {
         if let leader = view.leaderReport {
-            let isUncertain = leader.command?.mayBeDown ?? leader.isShortened
+            let isUncertain = leader.command?.mayBeDown ?? leader.mayHideCommand
             return isUncertain ? "may be down" : "is down"
         }
         let unreachable = view.peers.filter { $0.report == nil }

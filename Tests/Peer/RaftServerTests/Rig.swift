@@ -191,7 +191,8 @@ struct Rig {
         switch ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .pause(let report)?, .vouch(let report)?:
             report
-        case .state?, .transfer?, .leaderChanges?, .outages?, .metrics?, .store?, .members?,
+        case .state?, .statePiece?, .transfer?, .leaderChanges?, .outages?, .metrics?, .store?,
+            .members?,
             .recover?, nil:
             nil
         }

@@ -69,6 +69,8 @@ struct LimitTests {
         report.isDiskHung = true
         report.diskFault = .rewritten
         report.isShortened = true
+        report.isPaused = true
+        report.whole = LongReport(id: maximumNumber, totalBytes: LongReport.maximumBytes)
         let bytes = try longNameCodec.encode(
             .reply(.state(report), from: id, sequence: maximumNumber),
             maximumBytes: Limits.queryBytes)

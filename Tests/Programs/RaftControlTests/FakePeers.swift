@@ -214,7 +214,7 @@ extension FakePeers.State {
         case .recover: return .recover(change { $0.leader = peer })
         case .leaderChanges:
             return .leaderChanges(LeaderChangePage(changes: [lastChange], hasMore: false))
-        case .outages: return nil
+        case .outages, .statePiece: return nil
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
             return .metrics(MetricsPage(text: text, next: nil))

@@ -32,42 +32,6 @@ struct ServiceServerTests {
     }
 
     @Test(
-        "a state reply omits optional fields to stay within the size of its query"
-    )
-    func room() throws {
-        let command = CommandSettings(
-            name: "./svc", exitPolicy: .restart, plan: GuardPlan(stopGrace: .seconds(1)))
-        var rig = Rig(command: command)
-        let state = rig.state()
-        let report = try #require(state)
-        #expect(report.command?.state == .idle)
-        /// Returns the reply to a query that is one byte shorter than this report.
-        func shortened(_ report: StateReport) throws -> StateReport {
-            let whole = try Rig.codec.encode(.reply(.state(report), from: NodeID(1), sequence: 9))
-            let reply = rig.ask(.state, bytes: whole.count - 1)
-            let shorter = if case .state(let report)? = reply { report } else { StateReport?.none }
-            return try #require(shorter)
-        }
-        let withoutTimer = try shortened(report)
-        #expect(!report.isShortened)
-        #expect(withoutTimer.electionTimer == nil)
-        #expect(withoutTimer.configuration == Rig.settings().advertisedConfiguration(of: 1))
-        let withoutHealth = try shortened(withoutTimer)
-        #expect(withoutHealth.command?.reportedHealth == nil)
-        let withoutHeader = try shortened(withoutHealth)
-        #expect(withoutHeader.configuration == Rig.settings().digest)
-        #expect(withoutHeader.command?.state == .idle)
-        let least = try shortened(withoutHeader)
-        #expect(least.command == nil)
-        for reply in [withoutTimer, withoutHeader, least] {
-            #expect(reply.isShortened)
-            #expect(reply.members.count == 3)
-        }
-        #expect(rig.ask(.state, bytes: 100) == nil)
-        #expect(rig.dropped(.shortQuery) == "1")
-    }
-
-    @Test(
         "orders to the guard process do not wait for a disk write, unlike other actions"
     )
     func guardOrders() {

@@ -64,7 +64,7 @@ struct ReloadState: Hashable, Sendable {
     ///
     /// Anybody can query this text, so it reveals nothing about the contents of the key file.
     var refusal: String? {
-        fileRefusal?.truncated(toBytes: 240)
+        fileRefusal?.truncated(toBytes: Limits.reportedTextBytes)
             ?? (areKeysRefused ? "the key file is bad; see its journal" : nil)
     }
 }

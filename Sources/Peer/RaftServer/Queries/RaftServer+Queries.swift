@@ -52,6 +52,12 @@ extension RaftServer {
         case .paths:
             connectivityChecks.startCheckingSilentMembers(node, peers, at: step.now)
             return .state(asksForLease: false, client)
+        case .statePiece(let id, let offset):
+            let piece = longReports.piece(
+                of: id, from: offset, client.checkOutputAccess, at: step.now)
+            enqueueReply(
+                encode(.statePiece(piece), for: client), to: client, promisesNothing: true, &step)
+            return nil
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let request): return .store(request, client)
         case .transfer(let target):

@@ -7,8 +7,7 @@ extension RaftServer {
     /// Sends a state report to a client, including the remaining lease if `withLease` is true.
     ///
     /// The client may rely on that lease even after this process has died, so its end is recorded
-    /// in ``reportedLeaseEnd``. If the report is too long for the reply, its less important parts
-    /// are left out.
+    /// in ``reportedLeaseEnd``. A report that is too long for the reply is sent shortened.
     package mutating func sendStateReport(
         _ report: consuming StateReport, withLease: Bool, to client: ReplyRecipient,
         _ step: inout ServerStep
@@ -25,12 +24,25 @@ extension RaftServer {
                 reportedLeaseEnd = step.now + lease + .milliseconds(100)
             }
         }
-        var bytes = encode(.state(report), for: client)
-        for omit in StateReport.shorteningSteps where bytes == nil {
-            omit(&report)
-            bytes = encode(.state(report), for: client)
-        }
+        let bytes =
+            encode(.state(report), for: client)
+            ?? encodeShortened(report, for: client, at: step.now)
         enqueueReply(bytes, to: client, promisesNothing: !withLease, &step)
+    }
+
+    /// Encodes the longest form of a report that fits, and keeps the whole report for the client.
+    private mutating func encodeShortened(
+        _ report: StateReport, for client: ReplyRecipient, at now: Instant
+    ) -> [UInt8]? {
+        let hasRoomForPieces = client.maximumReplyBytes >= Limits.queryBytes
+        let whole =
+            hasRoomForPieces
+            ? longReports.add(report, firstID: node.sequenceNumber(at: now), at: now) : nil
+        for var form in report.shortenedForms {
+            form.whole = whole
+            if let bytes = encode(.state(form), for: client) { return bytes }
+        }
+        return nil
     }
 
     /// Challenges a client, and returns whether it will repeat its query with a fresh signature.
@@ -103,90 +115,6 @@ extension RaftServer {
         let hasAny = settings.peers.contains { $0.priority != Membership.defaultPriority }
         return hasAny ? settings.membership.priority(of: node.id) : nil
     }
-}
-
-extension StateReport {
-    /// The steps that shorten a state report until it fits into the reply, in the order in which
-    /// they are applied.
-    ///
-    /// The first six only shorten a text or drop hints, which cannot mislead a client. From the
-    /// seventh step on, the report is marked with `isShortened`.
-    fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
-        { $0.blockedFailbacks = [] },
-        {
-            $0.hasLostLeader = false
-            $0.lostEntry = nil
-            $0.failback = nil
-        },
-        { $0.command?.unitFailure = nil },
-        { $0.command?.unit = nil },
-        {
-            $0.reloadError = $0.reloadError?.truncated(toBytes: 120)
-            $0.command?.uncountedCheckError?.checkOutput = nil
-        },
-        { $0.moved = Array($0.moved.prefix(2)) },
-        {
-            $0.isShortened = true
-            $0.moved = []
-            $0.electionTimer = nil
-            $0.serviceDigest = nil
-            $0.command?.startDoubt = nil
-            $0.command?.uncountedCheckError = nil
-        },
-        { $0.command?.reportedHealth = nil },
-        {
-            $0.distantFollowers = []
-            $0.suggestedElectionTimeout = nil
-            $0.command?.interruptions = nil
-            $0.command?.suggestedElectionTimeout = nil
-            $0.command?.killedTerm = nil
-        },
-        {
-            $0.reloadError = $0.reloadError.map { _ in "" }
-            $0.restartKeys = nil
-            $0.hasFailedHook = false
-            $0.isRemoved = false
-        },
-        // A long list of members would crowd out everything else.
-        { if $0.members.count > 9 { $0.members = [] } },
-        { $0.configuration?.membershipHeader = nil },
-        { $0.refusingPeers = [] },
-        {
-            $0.command?.pathThatExposesRoot = nil
-            $0.command?.reason = nil
-            $0.command?.timeUntilRestart = nil
-        },
-        { $0.store = nil },
-        { $0.version = nil },
-        { $0.command = nil },
-        {
-            $0.key = nil
-            $0.acceptsUnsigned = false
-            $0.catchUp = nil
-            $0.foreignPeer = nil
-        },
-        {
-            $0.priority = nil
-            $0.cause = nil
-            $0.hasLeaderGivenWay = false
-            $0.awaitedPeers = []
-            $0.peersWithOtherClusterID = []
-        },
-        {
-            $0.mayBootstrap = true
-            $0.bootstrapBlocker = nil
-            $0.isChangingMembers = false
-            $0.reloadError = nil
-        },
-        { $0.replayingPeers = [] },
-        {
-            $0.silentMembers = []
-            $0.membersBeingProbed = []
-            $0.members = []
-        },
-        // The flag is redundant if the report includes the lease itself.
-        { $0.holdsLease = $0.holdsLease && $0.lease == nil },
-    ]
 }
 
 extension StateReport.Role {

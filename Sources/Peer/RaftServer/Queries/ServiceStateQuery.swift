@@ -15,7 +15,7 @@ package enum LeaderServiceState: Hashable, Sendable {
 
     init(_ report: StateReport) {
         guard let command = report.command else {
-            self = report.isShortened ? .notStopping : .absent
+            self = report.mayHideCommand ? .notStopping : .absent
             return
         }
         // A service that has survived being killed is reported as stopping, but it no longer needs

@@ -58,6 +58,7 @@ package struct RaftServer<Machine: StateMachine>: Sendable {
 
     /// The metrics whose first page a client has asked for most recently.
     var pagedMetrics: PagedMetrics?
+    var longReports = LongReportCache()
     var clusterHealth = ClusterHealthMonitor()
     var dropSummary = DropSummary()
     var heartbeatDelay = HeartbeatDelayMonitor()

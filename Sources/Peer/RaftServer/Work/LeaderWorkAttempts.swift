@@ -27,7 +27,7 @@ struct LeaderWorkAttempts: Hashable, Sendable {
         }
         recordEnd(as: .crashed, in: term, at: step.now)
         enterState(.backingOff, at: step.now)
-        report.reason = "with the error \(error.truncated(toBytes: 80))"
+        report.reason = "with the error \(error.truncated(toBytes: Limits.reportedTextBytes))"
         step.log(.workFailed(error, in: term, backoff: history.backoffEnd - step.now))
     }
 

@@ -16,7 +16,7 @@ struct RPC: Sendable {
     static let all: [RPC] = [
         .requestVote, .appendEntries, .probe, .timeoutNow, .getState, .transfer, .drain, .undrain,
         .vouch, .leaderChanges, .metrics, .store, .getMembers, .setMembers, .recover, .pause,
-        .outages,
+        .outages, .getStatePiece,
     ]
 
     /// The value of a datagram's `rpc` field.

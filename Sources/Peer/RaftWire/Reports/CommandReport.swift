@@ -266,8 +266,7 @@ package struct CommandReport: Hashable, Sendable {
         let sorted = addresses.sorted()
         let all = sorted.joined(separator: " ")
         guard all.utf8.count > 64 else { return all }
-        // A reply has no room for a long list, so it gets the first address and an FNV-1a hash of
-        // the whole list.
+        // A longer list would swamp every message, so it becomes the first address and an FNV-1a hash.
         let hash = all.utf8.reduce(0x811C_9DC5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
         return "\(sorted[0]) and \(sorted.count - 1) more (\(String(hash, radix: 16)))"
     }

@@ -29,7 +29,9 @@ extension ServiceError: FieldValue {
 }
 
 extension ServiceError? {
-    /// The check's output as a key path can set it, which has no effect if there is no error.
+    /// The check's output, for a row in a report's table.
+    ///
+    /// Setting it has no effect without an error, so that row must follow the row of the error.
     var checkOutput: String? {
         get { self?.checkOutput }
         set { self?.checkOutput = newValue }

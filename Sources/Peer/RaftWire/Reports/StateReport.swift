@@ -1,3 +1,4 @@
+internal import RaftJSON
 package import Raft
 
 /// A peer's view of itself and of the cluster, which it sends in reply to GetState.
@@ -7,8 +8,8 @@ package import Raft
 /// (``command``) and the key-value store (``store``). Clients collect the reports of all peers to
 /// find the leader and to judge the cluster's health.
 ///
-/// Most fields are optional on the wire, because the report must fit into one datagram that is no
-/// longer than the query. If it does not, the peer leaves fields out and sets ``isShortened``.
+/// A report that is too long for its reply arrives in pieces (``LongReport``). The table at the end
+/// of this file declares how each fact is sent, and how `raftctl state --json` prints it.
 package struct StateReport: Hashable, Sendable {
     /// The Raft role of a peer, as it is reported to clients.
     package enum Role: String, Hashable, Sendable, CaseIterable {
@@ -42,8 +43,7 @@ package struct StateReport: Hashable, Sendable {
     /// Whether this follower suspects its ``leader``, or has had no heartbeat from it for the
     /// minimum election timeout.
     ///
-    /// Without a majority no later term begins, so the follower may name that leader for ever. The
-    /// value is false if the reply had no room for it.
+    /// Without a majority no later term begins, so the follower may name that leader for ever.
     package var hasLostLeader = false
 
     /// The peer's vote: "CandidateId that received vote in current term (or null if none)" (Figure
@@ -142,8 +142,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// The reason why the peer rejected the last reload of its configuration.
     ///
-    /// It is `nil` if the reload was not rejected, and empty if the reply had no room for the
-    /// reason.
+    /// It is `nil` if the reload was not rejected.
     package var reloadError: String?
 
     /// The settings that changed in the last reload but take effect only after a restart, as
@@ -238,8 +237,6 @@ package struct StateReport: Hashable, Sendable {
     package var priority: Int?
 
     /// The next failback, if this peer knows when it is due.
-    ///
-    /// It is also `nil` if the reply had no room for it.
     package var failback: ExpectedFailback?
 
     /// The failbacks for which this peer knows no time, with the best successor first.
@@ -249,7 +246,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// The release of the peer's program.
     ///
-    /// It is `nil` for a library's peer, or if the reply had no room for it.
+    /// It is `nil` for a library's peer.
     package var version: String?
 
     /// The state of the user's service on this peer.
@@ -272,17 +269,14 @@ package struct StateReport: Hashable, Sendable {
 
     /// Whether the peer left out fields to make the reply fit.
     ///
-    /// If so, nothing can be concluded from a missing field.
+    /// If so, nothing can be concluded from a missing field. Use a property such as ``lacksKey``
+    /// instead of testing for `nil`.
     package var isShortened = false
 
-    package var isLeader: Bool { role == .leader }
+    /// The whole report, if this one is shortened and the peer offers the rest.
+    package var whole: LongReport?
 
-    /// Whether the peer names a leader in which it no longer believes.
-    ///
-    /// A long reply drops ``hasLostLeader`` first, and then only reports that the leader is silent.
-    package var hasGivenUpOnLeader: Bool {
-        hasLostLeader || silentMembers.contains { $0 == leader }
-    }
+    package var isLeader: Bool { role == .leader }
 
     package init(
         id: NodeID, role: Role, term: Term, leader: NodeID?, votedFor: NodeID?,
@@ -336,8 +330,7 @@ extension StateReport: Report, ReplyBody {
         .init("leaderLost", \.hasLostLeader, json: .never),
         .init("lost", \.lostEntry, json: .never),
         .init("lease", \.lease),
-        // Null means that there is no lease, and not that the client has not asked for it.
-        .printed("lease") { $0.holdsLease ? nil : Duration??.some(nil) },
+        nullLeaseField,
         .init("holdsLease", \.reportsLeaseHeld, json: .never),
         .printed("holdsLease") { $0.holdsLease },
         .init("electionTimer", \.electionTimer),
@@ -378,7 +371,17 @@ extension StateReport: Report, ReplyBody {
         .init("svc", \.serviceDigest, json: .named("serviceDigest")),
         .init("hookFailed", \.hasFailedHook),
         .init("shortened", \.isShortened),
+        .init("whole", \.whole, json: .never),
     ]
+
+    /// Prints `"lease": null` for a peer without a lease.
+    ///
+    /// A leader whose lease the client has not asked for gets no such field.
+    private static let nullLeaseField = ReportField<Self>(
+        read: { _, _ in },
+        write: { report, fields in
+            if fields.isPrinting, !report.holdsLease { fields.json.writeNull("lease") }
+        })
 
     /// The field `isLeader`, which repeats the role and must agree with it.
     private static let isLeaderField = ReportField<Self>(

@@ -36,7 +36,7 @@ enum SharedPart: String, CaseIterable {
         case .service: labelled(report.serviceDigest)
         case .clusterFile: digest(of: report.configuration)
         case .signingKey: labelled(report.key)
-        case .bootstrap: report.isShortened ? nil : labelled("\(report.mayBootstrap)")
+        case .bootstrap: labelled(report.knownBootstrapSetting?.description)
         case .unsigned: report.key == nil ? nil : labelled("\(report.acceptsUnsigned)")
         }
     }

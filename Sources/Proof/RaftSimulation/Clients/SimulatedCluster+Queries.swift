@@ -43,6 +43,19 @@ extension SimulatedCluster {
         handle(.datagram(IncomingDatagram(session.sign(padded), from: client)), at: index)
     }
 
+    /// Returns all of a report, and fetches its pieces if the peer has sent it shortened.
+    mutating func complete(_ report: StateReport, of index: Int) -> StateReport? {
+        guard let whole = report.whole else { return report }
+        var pieces = whole.makeAssembler()
+        for query in whole.queries where peers[index].isRunning {
+            sendQuery(query, to: index)
+            if case (.statePiece(.piece(let piece)), _)? = SimulationCodec.reply(in: lastReply) {
+                pieces.add(piece)
+            }
+        }
+        return pieces.payload.flatMap(StateReport.init)
+    }
+
     /// Sometimes simulates `raftctl vouch` for a newly started peer.
     ///
     /// That command assures the peer that it has never run before, and may therefore vote.

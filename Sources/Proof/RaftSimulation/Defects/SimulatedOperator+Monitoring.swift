@@ -64,7 +64,7 @@ extension SimulatedOperator {
             guard case .state(let report)? = request(.state, from: index, isLossy: isLossy) else {
                 return nil
             }
-            return report
+            return cluster.complete(report, of: index)
         }
         return ClusterView(of: reports, in: file)
     }

@@ -115,7 +115,7 @@ extension SimulatedOperator {
         guard case .state(let report)? = request(.state, from: index, isLossy: false) else {
             return nil
         }
-        return report.command
+        return cluster.complete(report, of: index)?.command
     }
 }
 

@@ -75,7 +75,7 @@ extension LeaderCommand {
     private var startProblem: String? {
         if case .cannotStart(let failure) = phase { return "\(failure)" }
         if phase == .idle, case .cannotStart(let failure) = guardState { return "\(failure)" }
-        return startBlocker?.truncated(toBytes: 120)
+        return startBlocker?.truncated(toBytes: Limits.reportedTextBytes)
     }
 
     /// Returns whether a unit's `ExecStop=` has outlasted the lease, so that it may overlap with the

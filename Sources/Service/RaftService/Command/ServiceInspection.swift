@@ -100,11 +100,11 @@ extension LeaderCommand {
     /// Adds the findings of the last inspection to a report for clients.
     func addInspectionFindings(to report: inout CommandReport) {
         report.unitWarnings = inspection.unitWarnings
-        report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
-        report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
+        report.ungatedUnit = inspection.ungatedUnit
+        report.pathThatExposesRoot = inspection.pathThatExposesRoot
         report.checkFindsPeer = inspection.checkFindsPeer
         if run == nil, startBlocker == nil {
-            report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: 120)
+            report.startDoubt = startDoubts.openDoubt?.truncated(toBytes: Limits.reportedTextBytes)
         }
     }
 }

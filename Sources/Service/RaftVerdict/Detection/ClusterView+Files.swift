@@ -22,7 +22,7 @@ extension ClusterView {
         }
         guard file.bootstrapConditions.needsKey else { return accepting }
         return accepting
-            + makeFindings(.noKey) { $0.key == nil && !$0.isShortened && !$0.hasEmptyDisk }
+            + makeFindings(.noKey) { $0.lacksKey && !$0.hasEmptyDisk }
     }
 
     /// The finding about peers that would run a different service than the leader.

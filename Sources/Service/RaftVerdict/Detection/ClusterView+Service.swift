@@ -68,8 +68,7 @@ extension ClusterView {
     package var serviceName: String? {
         let peers = ([leaderReport] + reports).compactMap(\.self).filter { $0.command != nil }
         guard let first = peers.first else { return nil }
-        // A long reply omits the unit, and the leader's is the longest. Any peer with the same
-        // service can name it.
+        // Version 0.10.0 omits the unit from a long reply, but any peer with the same service knows it.
         let alike = peers.filter { $0.serviceDigest == first.serviceDigest }
         return alike.lazy.compactMap(\.command?.unit).first?.printable ?? cluster
     }
@@ -274,13 +273,6 @@ extension ClusterView {
 }
 
 extension StateReport {
-    /// Whether the report proves that the peer has no service configured.
-    ///
-    /// A missing `command` is not enough, because a peer drops fields when its reply is too long.
-    /// Such a reply has `isShortened` set. A library's peer never has a `command`, and
-    /// may have no work at all. It sends no `version`, so that must be present too.
-    var lacksCommand: Bool { !isShortened && command == nil && version != nil }
-
     fileprivate var failsHealthCheck: Bool { command?.health.blocker == .check }
 
     /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
