@@ -1,5 +1,4 @@
 import Raft
-import RaftAuthentication
 import RaftCommandLine
 import RaftConfiguration
 import RaftDaemon
@@ -15,6 +14,8 @@ struct ReloadRequest {
     /// seconds before it decides.
     private static let timeout = Duration.seconds(15)
 
+    private static let remedy = "check that its directory in /run/raft is writable and not full"
+
     init(_ arguments: ParsedArguments) throws(UsageError) {
         let text = arguments.value(.reload) ?? ""
         guard let peer = CInt(text).flatMap(ProcessID.init) else {
@@ -25,13 +26,18 @@ struct ReloadRequest {
 
     /// Sends SIGHUP to the peer, and exits with 0 only if the peer accepts its files.
     func sendAndExit() throws -> Never {
+        // A peer writes a first outcome at its start, so a missing one means that it cannot write.
+        let file = ReloadOutcomeFile.ofThisUnit
+        let canPeerAnswer = file?.read() != nil
         let sentAt = Instant.now
         try peer.send(.hangUp)
-        if let file = ReloadOutcomeFile.ofThisUnit, file.read() != nil {
-            awaitAcceptance(in: file, since: sentAt)
-        } else {
-            loadFilesInPlaceOfPeer()
+        guard let file, canPeerAnswer else {
+            fail(
+                .tryAgain,
+                "the peer could not write its answer, so only its log says whether it has accepted "
+                    + "its files; \(Self.remedy)")
         }
+        awaitAcceptance(in: file, since: sentAt)
         ThisProcess.exit(ExitStatus.done.rawValue)
     }
 
@@ -44,24 +50,7 @@ struct ReloadRequest {
             }
             Poll.sleep(for: .milliseconds(10))
         }
-        fail(.tryAgain, "the peer has not answered; see raftctl state")
-    }
-
-    /// Judges the files for a peer that reports no outcome, such as one that has been running since
-    /// before an upgrade.
-    ///
-    /// This process has the peer's user and environment. It finds an invalid file, but not a valid
-    /// one that conflicts with the cluster's members.
-    private func loadFilesInPlaceOfPeer() {
-        guard let arguments = peerArguments,
-            let path = ClusterConfiguration.findClusterFile(given: arguments.value(.configuration))
-        else { return }
-        do {
-            let file = try ClusterConfiguration.load(path)
-            _ = try (arguments.value(.keyFile) ?? file.keyFile).map { try KeyFile.load($0) }
-        } catch {
-            fail(.badConfiguration, "\(error)")
-        }
+        fail(.tryAgain, "the peer has not answered; see raftctl state, and \(Self.remedy)")
     }
 
     private var peerArguments: ParsedArguments? {

@@ -140,14 +140,13 @@ def a_refused_reload_fails():
         call("systemctl", "reload", "raftd@test", status=1)
         configure(electionTimeoutMilliseconds=[1000, 2000])
         call("systemctl", "reload", "raftd@test")
-    # A peer that has been running since before an upgrade reports no outcome.
-    for text, status in (("{", 1), (open(CONFIG, encoding="utf-8").read(), 0)):
-        wait(lambda: os.path.exists("/run/raft/test/.reload"), "the peer reports its outcome")
+    # If the peer could not write its last outcome, the reload fails although the file is valid.
+    for command, status in ((("systemctl", "reload", "raftd@test"), 1),
+                            (("env", "RUNTIME_DIRECTORY=/run/raft/test", "raftd", "--reload", process), 75)):
         os.remove("/run/raft/test/.reload")
-        write(CONFIG, text)
-        os.kill(int(process), signal.SIGSTOP)
-        call("systemctl", "reload", "raftd@test", status=status)
-        os.kill(int(process), signal.SIGCONT)
+        said = call(*command, status=status)
+        wait(lambda: os.path.exists("/run/raft/test/.reload"), "the peer reports its outcome")
+    check("could not write its answer" in said, said)
     configure()
     call("systemctl", "reload", "raftd@test")
     check(show("MainPID") == process, "the peer runs on")

@@ -24,7 +24,7 @@ package struct ReloadOutcomeFile {
             .first { $0.hasPrefix("/run/raft/") }.map { ReloadOutcomeFile(in: $0) }
     }
 
-    /// Returns the latest outcome, or `nil` if the peer does not write this file.
+    /// Returns the latest outcome, or `nil` if the peer could not write this file.
     package func read() -> Outcome? {
         let words = (try? FileUtilities.text(of: path, atMost: 100))?.split(separator: " ") ?? []
         guard words.count == 2, let time = UInt64(words[0]), let isAccepted = Bool(String(words[1]))
