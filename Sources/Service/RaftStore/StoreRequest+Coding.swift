@@ -16,7 +16,6 @@ extension StoreRequest {
             writer.add(byteString: key.bytes)
             writer.add(revision?.number ?? .max)
         case .nextValue(let key, let revision):
-            // A leader of release 0.9.5 ignores the last number, and so answers at once.
             writer.add(2)
             writer.add(byteString: key.bytes)
             writer.add(revision.number)

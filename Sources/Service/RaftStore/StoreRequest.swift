@@ -70,7 +70,7 @@ package struct StoreListing: Hashable, Sendable {
     /// The revision of the store at which the listing was made.
     package let revision: LogIndex
 
-    /// The listed keys, which a leader of release 0.9.5 sends in no particular order.
+    /// The listed keys, sorted by their bytes.
     package let elements: [Element]
 
     package init(revision: LogIndex, elements: [Element]) {
@@ -129,7 +129,7 @@ extension StoreListing {
     /// Writes the store's revision and the sorted keys as fields of a JSON object.
     package func write(to writer: inout JSONWriter) {
         writer.write(revision.number, "revision")
-        writer.writeList(of: elements.sorted { $0.key < $1.key }, "keys") { element, writer in
+        writer.writeList(of: elements, "keys") { element, writer in
             writer.write("\(element.key)", "key")
             writer.write(element.revision.number, "revision")
             writer.write(UInt64(element.bytes), "bytes")

@@ -24,6 +24,16 @@ struct StoreCommandTests {
         Outcome(text: text, status: status, error: error)
     }
 
+    @Test("keys prints the keys sorted by their bytes, in whatever order they were written")
+    func order() throws {
+        try withPeers { peers in
+            for key in ["b/2", "é", "a", "b/10", "B"] {
+                #expect(peers.run("put \(key) 1") == outcome())
+            }
+            #expect(peers.run("keys") == outcome("B\na\nb/10\nb/2\né\n"))
+        }
+    }
+
     @Test(
         "put and delete print nothing, get prints only the value, and keys prints one key per line")
     func basics() throws {

@@ -31,7 +31,6 @@ extension StoreAccess {
     func listKeys(withPrefix prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
         guard case .keys(let listing) = try read(.keys(withPrefix: prefix, hasValues: hasValues))
         else { throw StoreProblem.notUnderstood }
-        return StoreListing(
-            revision: listing.revision, elements: listing.elements.sorted { $0.key < $1.key })
+        return listing
     }
 }
