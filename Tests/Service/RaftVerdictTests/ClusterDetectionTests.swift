@@ -164,9 +164,10 @@ struct ClusterDetectionTests {
     @Test("a peer is not ready for the first reason that keeps the cluster from relying on it")
     func readiness() throws {
         let reason = Question(text: { view in view.reasonNotReady(view.peers[2]).map { "\($0)" } })
-        try reason.gives("noDiskID") { $0[2].downgrade() }
+        try reason.gives("noDiskID") { $0[2].omitMembershipHeader() }
         try reason.gives("") {
-            $0[2].downgrade(to: nil)
+            $0[2].omitMembershipHeader()
+            $0[2].version = nil
             $0[2].isShortened = true
         }
         try reason.gives("diskNotWritable") { $0[2].isDiskHung = true }

@@ -99,8 +99,7 @@ extension StateReport {
         configuration?.membershipHeader = MembershipHeader(disk: 9)
     }
 
-    mutating func downgrade(to release: String? = "0.2.0") {
-        version = release
+    mutating func omitMembershipHeader() {
         configuration?.membershipHeader = nil
     }
 
