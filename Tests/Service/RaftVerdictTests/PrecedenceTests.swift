@@ -41,6 +41,15 @@ struct PrecedenceTests {
         }
     }
 
+    @Test("a cause holds up a rolling restart if a consequence that it hides would")
+    func hiddenRolloutBlocker() {
+        let cause = Finding(.removed, [NodeID(1)])
+        #expect(!cause.holdsRollout)
+        let findings: [Finding] = [cause, Finding(.awaitsReload, [NodeID(2)])]
+        #expect(findings.rootCauses.map(\.code) == [.removed])
+        #expect(findings.rootCauses.map(\.holdsRollout) == [true])
+    }
+
     @Test(
         "halfway through a change of the election timeout, the health verdict names the peers that still need a restart",
         arguments: [
