@@ -1,6 +1,5 @@
 import Raft
 import RaftCommandLine
-import RaftConfiguration
 import RaftDaemon
 import RaftPOSIX
 
