@@ -265,7 +265,7 @@ extension RaftNode {
     ///
     /// A peer that is bootstrapping a cluster has its rights only in memory, and saves them when it
     /// enters its first term. Until then it keeps reporting an empty disk. The other peers need
-    /// that report, because each of them bootstraps only if it finds a majority of empty disks.
+    /// that report, because each of them bootstraps only if it finds enough empty disks.
     var votingRights: VotingRights? {
         guard !mayHaveOutdatedMembers else { return nil }
         return durable.votingRights ?? (isBootstrapping ? .unlimited : nil)

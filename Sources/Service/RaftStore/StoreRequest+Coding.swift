@@ -16,6 +16,7 @@ extension StoreRequest {
             writer.add(byteString: key.bytes)
             writer.add(revision?.number ?? .max)
         case .nextValue(let key, let revision):
+            // This is the encoding of `value`, and a last number that asks the leader to wait.
             writer.add(2)
             writer.add(byteString: key.bytes)
             writer.add(revision.number)

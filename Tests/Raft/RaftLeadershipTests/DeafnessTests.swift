@@ -5,7 +5,7 @@ import Testing
 
 /// A *deaf* leader receives nothing, although its own messages might still arrive.
 ///
-/// These rules apply if followers would not understand the release of a lease.
+/// These rules apply to a program that drives a node directly, and so sends no release of a lease.
 @Suite("A leader that receives nothing hands over to a follower that might still hear it")
 struct DeafnessTests {
     /// Returns a leader whose heartbeat the `live` peers have just answered, after the given
