@@ -99,9 +99,8 @@ build() {
     LD_PRELOAD=$allocator swift build "$@" || { (($? == 127)) && swift build "$@"; }
 }
 
-# Package.swift has the Swift flags for a quick debug build. The C code hashes and copies all large values, and is quick
-# to optimize.
-build_flags=(-debug-info-format none -Xcc -O2)
+# Package.swift has the other flags for a quick debug build.
+build_flags=(-debug-info-format none)
 
 graphs=$PWD/.build-docc/graphs
 strict=(--scratch-path .build-docc --explicit-target-dependency-import-check error
