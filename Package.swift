@@ -348,7 +348,8 @@ let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
         byteModules + [
             "Raft", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer", "RaftService",
-            "RaftClient", "RaftVerdict", "RaftExploration", "RaftSimulation",
+            "RaftGuard", "RaftClient", "RaftVerdict", "RaftSafetyChecker", "RaftExploration",
+            "RaftSimulation",
         ]
     } else if isSet("RAFT_DEBUG") {
         []
@@ -362,13 +363,16 @@ for target in package.targets where optimized.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .debug)))
 }
 
-// MARK: How release builds are compiled
+// MARK: How optimized code is compiled
 
 // Without this flag, each copy of a large struct looks up the types of its fields at run time, and
 // then calls generic code for them.
 if isTestedCompiler {
     for target in package.targets {
+        let isInEveryBuild = isSet("RAFT_OPTIMIZE") && optimized.contains(target.name)
+        let condition: BuildSettingCondition? =
+            isInEveryBuild ? nil : .when(configuration: .release)
         target.swiftSettings?.append(
-            .unsafeFlags(["-Xfrontend", "-disable-type-layout"], .when(configuration: .release)))
+            .unsafeFlags(["-Xfrontend", "-disable-type-layout"], condition))
     }
 }
