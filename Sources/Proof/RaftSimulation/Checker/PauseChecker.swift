@@ -12,12 +12,11 @@ struct PauseChecker: Sendable {
     private var holdingMachines: Set<Int> = []
 
     mutating func checkStep(
-        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: SimulatedPeers,
-        _ settings: Settings, at now: Instant
+        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int,
+        _ peer: RaftServer<SimulatedStateMachine>, _ settings: Settings, at now: Instant
     ) -> [String] {
         let wasHolding = holdingMachines.remove(index) != nil
-        guard peers[index].server.peer.isPaused, peers[index].node.isLeader else { return [] }
-        let peer = peers[index].server.peer
+        guard peer.isPaused, peer.node.isLeader else { return [] }
         var isHandingOver = !peer.wantsWork
         if case .underWay = peer.node.transferRefusal(to: nil, at: now) { isHandingOver = true }
         guard isHandingOver else {

@@ -65,30 +65,21 @@ extension SimulationChecker {
     /// Checks one step of a server, including the state of its node, the hooks that it requests and
     /// the lines that it logs.
     mutating func checkServerStep(
-        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: SimulatedPeers,
+        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peer: SimulatedPeer,
         at instant: Instant
     ) -> [String] {
-        let node = peers[index].node
-        var violations: [String] = []
-        let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
-        // The server updates the node's fitness and its recent runs without a node step, so those
-        // changes are ignored.
-        nodes[index]?.report(.fitness(node.host.fitness))
-        if let runs = node.host.recentRuns { nodes[index]?.report(.recentRuns(runs)) }
-        if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
-            !isRepaired
-        {
-            violations.append("it changes though nobody told it anything")
-        }
-        hooks[index].trackLeaderContact(of: node, output.log, at: instant)
+        var violations = checkNodeChangesOnlyInItsSteps(peer.node, output, of: index)
+        hooks[index].trackLeaderContact(of: peer.node, output.log, at: instant)
         violations += hooks[index].checkStep(inputs, output.actions)
-        if settings.changesMachines { priorities.membership = node.membership }
-        violations += output.log.flatMap {
-            priorities.checkPriorityHandOver($0, of: node.id, index, at: instant)
+        if settings.changesMachines { priorities.membership = peer.node.membership }
+        for line in output.log {
+            violations += priorities.checkPriorityHandOver(
+                line, of: peer.node.id, index, at: instant)
         }
-        violations += drains.checkSuccessorIsReady(node, output.log, of: index, at: instant)
-        violations += checkPostponedSupervision(of: peers[index].server, at: instant)
-        violations += pauses.checkStep(inputs, output, of: index, peers, settings, at: instant)
+        violations += drains.checkSuccessorIsReady(peer.node, output.log, of: index, at: instant)
+        violations += checkPostponedSupervision(of: peer.server, at: instant)
+        violations += pauses.checkStep(
+            inputs, output, of: index, peer.server.peer, settings, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
                 clusters[clusterIndex(ofMachine: index)].claimsNoLoss = true
@@ -102,6 +93,20 @@ extension SimulationChecker {
             if record.event == "guardFailed" { commands.lateCleanups.insert(index) }
         }
         return violations
+    }
+
+    /// Checks that a server's step has left the node as it was, unless it reports a step of the node.
+    private mutating func checkNodeChangesOnlyInItsSteps(
+        _ node: RaftNode, _ output: ServiceOutput, of index: Int
+    ) -> [String] {
+        defer { nodes[index] = node }
+        let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
+        guard output.steps.isEmpty, !isRepaired, var old = nodes[index] else { return [] }
+        // The server updates the node's fitness and its recent runs without a node step, so those
+        // changes are ignored.
+        old.report(.fitness(node.host.fitness))
+        if let runs = node.host.recentRuns { old.report(.recentRuns(runs)) }
+        return old == node ? [] : ["it changes though nobody told it anything"]
     }
 
     /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
@@ -171,9 +176,9 @@ extension SimulationChecker {
     ///
     /// Among other things, the peer must already have saved everything that the message promises.
     mutating func checkOutgoingMessage(
-        _ envelope: Envelope, from index: Int, _ peers: SimulatedPeers, at now: TrueTime
+        _ envelope: Envelope, from index: Int, _ peer: SimulatedPeer, at now: TrueTime
     ) -> [String] {
-        let isSaved = peers[index].hasSavedStateRequired(by: envelope.message, to: envelope.to)
+        let isSaved = peer.hasSavedStateRequired(by: envelope.message, to: envelope.to)
         var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
@@ -182,11 +187,11 @@ extension SimulationChecker {
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
         case .timeoutNow(let order):
-            let keepsLease = order.lease == nil && peers[index].server.peer.work.state == .stuck
+            let keepsLease = order.lease == nil && peer.server.peer.work.state == .stuck
             violations += commands.checkServiceStoppedBeforeHandOver(index, keepsLease: keepsLease)
-            if peers[index].isCleaningUp, peers[index].server.peer.work.state != .stuck,
+            if peer.isCleaningUp, peer.server.peer.work.state != .stuck,
                 !commands.lateCleanups.contains(index),
-                peers[index].guardProcess?.logic.isRetryingCleanup != true
+                peer.guardProcess?.logic.isRetryingCleanup != true
             {
                 violations.append("it hands over while its cleanup runs")
             }

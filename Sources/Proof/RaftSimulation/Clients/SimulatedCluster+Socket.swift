@@ -70,24 +70,27 @@ extension SimulatedCluster {
     /// when a leadership begins.
     mutating func serveSocketClients(_ answers: [ClientResponse], at index: Int) {
         guard !clients.isEmpty,
-            let store = withPeer(at: index, { $0.server.peer.stateMachine?.store })
+            let store = peers.withPeer(at: index, { $0.server.peer.stateMachine?.store })
         else {
             return
         }
-        let node = peers[index].node
+        let (isLeader, term) = peers.withPeer(at: index) {
+            ($0.node.isLeader, $0.node.durable.term)
+        }
         let time = localTime(of: index)
         _ = peers[index].storeService?.respondWithStoreResults(answers, from: store, at: time)
-        let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
+        let isOver = !isLeader || peers[index].storeService?.term != term
         if isOver { peers[index].storeService?.failAllRequests(at: time) }
         sendResponses(at: index)
         guard isOver else { return }
-        peers[index].storeService = node.isLeader ? StoreHTTPHandler(in: node.durable.term) : nil
+        peers[index].storeService = isLeader ? StoreHTTPHandler(in: term) : nil
     }
 
     /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = localTime(of: index)
-        for number in withPeer(at: index, { $0.storeService?.server.connectionNumbers }) ?? [] {
+        let connections = peers.withPeer(at: index) { $0.storeService?.server.connectionNumbers }
+        for number in connections ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),
                 !output.isEmpty

@@ -71,11 +71,11 @@ extension SimulatedCluster {
 
     /// Schedules the guard's next wake-up, unless it is already scheduled.
     private mutating func scheduleWakeUp(ofGuardOf index: Int, _ incarnation: Int) {
-        guard isGuardRunning(index, incarnation), let guardProcess = peers[index].guardProcess,
-            let deadline = guardProcess.logic.deadline
+        guard isGuardRunning(index, incarnation),
+            let deadline = peers.withPeer(at: index, { $0.guardProcess?.logic.deadline })
         else { return }
         let time = max(now + 1, peers[index].clock.time(of: deadline))
-        guard time != guardProcess.wakeTime else { return }
+        guard time != peers[index].guardProcess?.wakeTime else { return }
         peers[index].guardProcess?.wakeTime = time
         schedule(at: time) { $0.wakeGuard(index, incarnation) }
     }

@@ -12,10 +12,11 @@ extension SimulatedCluster {
     /// This method also checks that no order promises a longer lease than the peer holds.
     mutating func sendGuardOrders(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
-            let node = peers[index].node
-            reportViolations(
-                checker.commands.checkGuardOrder(order, of: node, index, at: localTime(of: index)),
-                by: index)
+            let instant = localTime(of: index)
+            let violations = peers.withPeer(at: index) {
+                checker.commands.checkGuardOrder(order, of: $0.node, index, at: instant)
+            }
+            reportViolations(violations, by: index)
             if case .standBy(let run) = order {
                 peers[index].standbySocket = (run, StoreHTTPHandler(standby: run))
             }

@@ -16,7 +16,7 @@ extension SimulatedCluster {
     /// Schedules a wake-up for the next deadline of a peer's event loop, unless an earlier wake-up
     /// is already scheduled.
     mutating func scheduleWakeUp(of index: Int) {
-        scheduleWakeUp(of: index, at: withPeer(at: index, { $0.loop.deadline }))
+        scheduleWakeUp(of: index, at: peers.withPeer(at: index, { $0.loop.deadline }))
     }
 
     /// Schedules a wake-up for the moment when the peer's own clock shows `instant`, unless an

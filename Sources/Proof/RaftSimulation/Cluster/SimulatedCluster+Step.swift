@@ -37,7 +37,7 @@ extension SimulatedCluster {
                 }
             }
         } while isDaemonRunning(index, in: incarnation)
-            && withPeer(at: index, { $0.hasPendingInput }) && cost == 0
+            && peers.withPeer(at: index, { $0.hasPendingInput }) && cost == 0
         peers[index].isInEventLoop = false
         guard isDaemonRunning(index, in: incarnation) else { return }
         guard cost > 0 else { return scheduleWakeUp(of: index) }
@@ -58,7 +58,8 @@ extension SimulatedCluster {
     }
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
-        if !checker.leases.hasLease(index, at: now), withPeer(at: index, { $0.node.isLeader }) {
+        if !checker.leases.hasLease(index, at: now), peers.withPeer(at: index, { $0.node.isLeader })
+        {
             reportViolations(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
@@ -99,18 +100,9 @@ extension SimulatedCluster {
                 of: index, by: input, steps,
                 to: steps.last?.new ?? output.steps.first { $0.inputIndex > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
-            for step in steps {
-                trackClusterOfMachine(after: step, at: index)
-                for observation in step.output.observations {
-                    statistics.record(observation, at: now)
-                    trace.add(observation, by: index, at: now)
-                }
-                reportViolations(
-                    checker.checkNodeStep(step, of: index, peers, at: localTime(of: index), now),
-                    by: index)
-                reportViolations(
-                    withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
-            }
+            // A span lends each step, whereas a loop over the array would copy it.
+            let lentSteps = steps.span
+            for number in lentSteps.indices { traceAndCheck(lentSteps[number], at: index) }
             if input.isPlainReload, inputs.count == 1 {
                 reportViolations(checker.checkReload(steps, output.log), by: index)
             }
@@ -133,11 +125,26 @@ extension SimulatedCluster {
         }
         if let record { trackMembershipRecord(record, at: index) }
         if settings.changesMachines { collectLog(output.log, of: index) }
-        reportViolations(
-            checker.checkServerStep(inputs, output, of: index, peers, at: localTime(of: index)),
-            by: index)
+        let instant = localTime(of: index)
+        let violations = peers.withPeer(at: index) {
+            checker.checkServerStep(inputs, output, of: index, $0, at: instant)
+        }
+        reportViolations(violations, by: index)
         statistics.faults[.priority] += output.log.count { $0.isHandOver(for: "priority") }
         if !sendAll(output.immediateDatagrams, from: index) { crashMidStep(of: index) }
+    }
+
+    /// Traces and checks one step of a Raft node.
+    private mutating func traceAndCheck(_ step: NodeStep, at index: Int) {
+        trackClusterOfMachine(after: step, at: index)
+        for observation in step.output.observations {
+            statistics.record(observation, at: now)
+            trace.add(observation, by: index, at: now)
+        }
+        reportViolations(
+            checker.checkNodeStep(step, of: index, peers, at: localTime(of: index), now), by: index)
+        reportViolations(
+            peers.withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
     }
 
     /// Tells the checker which cluster a machine belongs to after a step of its node.
@@ -209,7 +216,7 @@ extension SimulatedCluster {
         }
         reportViolations(checker.checkAfterSave(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
-            let stateMachine = withPeer(at: index) { $0.server.peer.stateMachine }
+            let stateMachine = peers.withPeer(at: index) { $0.server.peer.stateMachine }
             reportViolations(
                 checker.checkClientGuarantees(actions, stateMachine, of: index), by: index)
         }
@@ -233,8 +240,10 @@ extension SimulatedCluster {
         for (sent, datagram) in datagrams.enumerated() {
             if peers[index].crashPoint == .sending(sent) { return false }
             if let envelope = datagram.envelope {
-                reportViolations(
-                    checker.checkOutgoingMessage(envelope, from: index, peers, at: now), by: index)
+                let violations = peers.withPeer(at: index) {
+                    checker.checkOutgoingMessage(envelope, from: index, $0, at: now)
+                }
+                reportViolations(violations, by: index)
             }
             send(datagram, from: index)
         }

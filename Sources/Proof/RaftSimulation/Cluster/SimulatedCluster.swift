@@ -175,13 +175,6 @@ package struct SimulatedCluster: Sendable {
     /// Returns the current time on a peer's own clock.
     func localTime(of index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
-    /// Calls `body` with in-place access to a peer.
-    ///
-    /// This is an optimization. Calling the peer's server directly would copy the whole peer.
-    mutating func withPeer<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
-        body(&peers[index])
-    }
-
     /// Returns whether faults of this kind are enabled in this run and are still being injected.
     func isInjecting(_ kind: FaultKind) -> Bool { isFaulty && settings.mix[kind] > 0 }
 

@@ -18,5 +18,15 @@ struct SimulatedPeers: RandomAccessCollection, Sendable {
         @inline(__always) _modify { yield &peers[index] }
     }
 
+    /// Calls `body` with in-place access to a peer.
+    ///
+    /// The subscript still copies the peer, or its server, in order to pass it to a function or to
+    /// call one of its methods. So would this method if it were inlined, because the optimizer could
+    /// then no longer tell that nothing else changes the peer during the call.
+    @inline(never)
+    mutating func withPeer<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
+        body(&peers[index])
+    }
+
     mutating func append(_ peer: SimulatedPeer) { peers.append(peer) }
 }
