@@ -90,10 +90,8 @@ let package = Package(
             "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
         module(
-            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftJSON",
-            "RaftMembers",
-            "RaftWire"
-        ),
+            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftMembers",
+            "RaftWire"),
         module("Peer/RaftStorage", "Raft", "RaftChecksum", "RaftPOSIX"),
         module(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
@@ -122,7 +120,7 @@ let package = Package(
             "RaftStore", "RaftWire"),
         module(
             "Service/RaftVerdict", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
-            "RaftConfiguration", "RaftJSON", "RaftStore", "RaftWire"),
+            "RaftConfiguration", "RaftStore", "RaftWire"),
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(
@@ -159,7 +157,7 @@ let package = Package(
         program(
             "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftConfiguration", "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftMembers",
-            "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftWire"),
+            "RaftPOSIX", "RaftResources", "RaftServer", "RaftStorage"),
         program(
             "Programs/raftplay", "CRaftPlayground", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftHTTP", "RaftHTTPSockets", "RaftJSON", "RaftPOSIX", "RaftPage", "RaftStore",
