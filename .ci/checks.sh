@@ -225,18 +225,25 @@ core_tests() {
 
 sanitized=(--sanitize=thread --scratch-path .build-tsan "${build_flags[@]}")
 
-# Only these modules have signal handlers, threads or child processes.
-threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftControl
+# Only these modules have signal handlers, threads or child processes. raftctl starts threads only for --all, one for
+# each cluster. So the program itself runs on five clusters, and the tests of RaftControl are left out.
+threaded=RaftPOSIX,RaftPeer,RaftDaemon,raftctl
 
 sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
 
 sanitized_tests() {
     RAFT_LONG_TESTS=1 RAFT_ONLY=$threaded TSAN_OPTIONS=atexit_sleep_ms=0 \
-        run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel "$@"
+        run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel
 }
 
-# raftctl starts threads only for --all.
-sanitized_control_tests() { sanitized_tests --filter '^RaftControlTests[.]MultiClusterTests/'; }
+# The script ignores some exit statuses, so the sanitizer writes its reports to files.
+sanitized_raftctl() {
+    local status=0
+    TSAN_OPTIONS=atexit_sleep_ms=0:log_path=$state/race \
+        py Tests/System/Operating/several.py "$built/raftd" .build-tsan/debug/raftctl || status=$?
+    if cat "$state"/race.* 2>/dev/null; then fail "the sanitizer has a report about raftctl"; fi
+    return "$status"
+}
 
 # Tries every planted bug of a module. With RAFT_DEBUG, only the files that a bug changes are compiled again.
 planted_bugs() { RAFT_DEBUG=1 py Tests/Proof/Mutants/run.py "$1"; }
