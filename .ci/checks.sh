@@ -308,7 +308,7 @@ compare_time_abstractions() {
         fail "$(printf 'with a date in common:\n%s\nwith all dates:\n%s' "$common" "$thorough")"
 }
 
-# Checks that no order of events breaks a promise.
+# Checks that no order of events breaks a promise. RaftExplorationTests has further searches.
 explorations() {
     local raftsim=$built/raftsim
     "$raftsim" explore --peers 3 --terms 1 --wipes 1
@@ -316,7 +316,6 @@ explorations() {
     "$raftsim" explore --peers 2 --terms 1 --crashes 1 --entries 2 --snapshots
     "$raftsim" explore --peers 2 --terms 2 --transfers
     "$raftsim" explore --peers 2 --terms 2 --probing
-    "$raftsim" explore --peers 2 --terms 2 --releases
     "$raftsim" explore --peers 3 --terms 1 --releases
     compare_time_abstractions --probing
     compare_time_abstractions --wipes 1
