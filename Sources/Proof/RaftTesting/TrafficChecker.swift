@@ -25,6 +25,8 @@ package struct TrafficChecker: Sendable {
 
     private var elections = ElectionChecker()
 
+    private var inputs: [Input] = []
+
     /// The time at which each vote was first observed.
     ///
     /// From then on, the voter must remember the vote.
@@ -34,6 +36,25 @@ package struct TrafficChecker: Sendable {
     /// The term in the latest state report of each peer.
     private var lastReportedTerms: [NodeID: Term] = [:]
 
+    /// Something that the test has passed to the checker.
+    private enum Input {
+        case datagram(CapturedDatagram)
+        case report(StateReport, requestTime: Instant)
+
+        var traceLine: String {
+            switch self {
+            case .datagram(let datagram):
+                "\(datagram.arrivalTime.microseconds) µs: peer \(datagram.route.from) sends peer "
+                    + "\(datagram.route.to) \(datagram.message, default: "another datagram")"
+                    + (datagram.isForwarded ? "" : ", which is dropped")
+            case .report(let report, let requestTime):
+                "\(requestTime.microseconds) µs: peer \(report.id) is asked, and reports the role "
+                    + "\(report.role) in term \(report.term) with a vote for "
+                    + "\(report.votedFor, default: "nobody")"
+            }
+        }
+    }
+
     /// A voter and a term, which together identify at most one legitimate vote.
     private struct VoterAndTerm: Hashable {
         let voter: NodeID
@@ -41,6 +62,9 @@ package struct TrafficChecker: Sendable {
     }
 
     package init() {}
+
+    /// All datagrams and reports that have been recorded.
+    package var trace: JudgedTrace { JudgedTrace(inputs.map(\.traceLine)) }
 
     /// The number of votes that have been observed, including the votes of candidates for
     /// themselves.
@@ -61,6 +85,7 @@ package struct TrafficChecker: Sendable {
     /// Records the vote, leader and term that a captured datagram reveals, and checks them against
     /// earlier observations.
     package mutating func record(_ datagram: CapturedDatagram) {
+        inputs.append(.datagram(datagram))
         let from = datagram.route.from
         let to = datagram.route.to
         // A vote request or a probe may be sent before the sender has saved its term and vote. If
@@ -85,6 +110,7 @@ package struct TrafficChecker: Sendable {
     /// 2 may answer the query first and vote just afterwards, and the test may see the vote before
     /// it reads the report.
     package mutating func record(_ report: StateReport, requestedAt requestTime: Instant) {
+        inputs.append(.report(report, requestTime: requestTime))
         if let vote = report.votedFor {
             recordVote(for: vote, by: report.id, in: report.term, at: .now)
         } else if let vote = elections.vote(of: report.id, in: report.term),

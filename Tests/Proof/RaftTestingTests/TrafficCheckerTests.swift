@@ -1,4 +1,5 @@
 import Raft
+import RaftPOSIX
 @testable import RaftTesting
 import RaftWire
 import Testing
@@ -44,6 +45,24 @@ struct TrafficCheckerTests {
         #expect(traffic.voteCount == 2)
         #expect(traffic.leaderCount == 1)
         #expect(traffic.lastTerm == Term(3))
+    }
+
+    @Test("the saved trace has a line for each datagram and report, and its path is named")
+    func savedTrace() throws {
+        var traffic = TrafficChecker()
+        traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
+        traffic.record(report(of: two, 3, vote: two, leads: true), requestedAt: instant(2))
+        let sentence = traffic.trace.save()
+        let path = String(sentence.trimmingPrefix("the trace that the checker judged is in "))
+        let text = String(decoding: try FileUtilities.read(path, atMost: .max), as: UTF8.self)
+        try FileUtilities.removeTree(path)
+        let lines = text.split(separator: "\n")
+        try #require(lines.count == 2)
+        #expect(lines[0].hasPrefix("1000 µs: peer 1 sends peer 2 appendEntries("))
+        #expect(
+            lines[1]
+                == "2000 µs: peer 2 is asked, and reports the role leader in term 3 with a vote for 2"
+        )
     }
 
     @Test("a second vote in a term is a violation, but a pre-vote or a refusal is not")

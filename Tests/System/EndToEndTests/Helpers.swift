@@ -54,6 +54,14 @@ func startedKeyedCluster(
     return cluster
 }
 
+extension TrafficChecker {
+    /// Fails the test, and saves the trace, if the checker has found a violation.
+    func expectNoViolations(sourceLocation: SourceLocation = #_sourceLocation) {
+        guard !violations.isEmpty else { return }
+        Issue.record("\(violations); \(trace.save())", sourceLocation: sourceLocation)
+    }
+}
+
 extension ClusterPlan {
     /// Returns a shell command that runs until the file `fail` exists, and then exits with this
     /// status.

@@ -18,8 +18,9 @@ extension RealProcesses {
         )
         func storm() throws {
             var storm = try KillStorm(kills: parameter("RAFT_KILLS", default: 30))
+            // A violation may be the reason why the run throws.
+            defer { storm.checker.expectNoViolations() }
             try storm.run()
-            #expect(storm.checker.violations == [])
             #expect(storm.checker.voteCount > storm.kills)
             print("KillStorm: \(storm.summary)")
         }

@@ -41,6 +41,11 @@ final class StoreOperations: Sendable {
     /// Whether all clients have finished.
     var isOver: Bool { state.withLock { $0.clients.isEmpty } }
 
+    /// One line for each read of the term.
+    var termReads: [String] {
+        state.withLock { $0.terms }.map { "from \($0.start) to \($0.end): finds term \($0.term)" }
+    }
+
     /// The terms that a read returned although an earlier read had already returned a higher term.
     var termsThatWentBack: [Int] {
         let terms = state.withLock { $0.terms }

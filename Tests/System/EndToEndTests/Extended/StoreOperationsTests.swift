@@ -107,10 +107,15 @@ extension StoreOperations {
             isOver ? true : nil
         }
         for (key, operations) in operations {
-            let contradiction = Linearizability.counterexample(in: operations)
-            #expect(contradiction == nil, "\(key): \(contradiction ?? [])")
+            guard let contradiction = Linearizability.counterexample(in: operations) else {
+                continue
+            }
+            let trace = JudgedTrace(operations.map(\.description))
+            Issue.record("the key \(key) is not linearizable: \(contradiction); \(trace.save())")
         }
-        #expect(termsThatWentBack == [])
+        guard !termsThatWentBack.isEmpty else { return }
+        let trace = JudgedTrace(termReads)
+        Issue.record("reads have gone back to the terms \(termsThatWentBack); \(trace.save())")
     }
 }
 

@@ -50,7 +50,7 @@ extension RealProcesses {
             var checker = TrafficChecker()
             checker.peersWithWipedDisks = [wiped]
             for datagram in cluster.proxy?.captured ?? [] { checker.record(datagram) }
-            #expect(checker.violations == [])
+            checker.expectNoViolations()
             #expect(checker.vote(of: wiped, in: leadership.term) == leadership.leader)
         }
     }
