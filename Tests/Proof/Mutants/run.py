@@ -188,6 +188,7 @@ class Copy:
     def __init__(self, scratch):
         self.scratch = scratch
         self.folder = os.path.join(scratch, "copy")
+        self.built = os.path.join(scratch, "build")
         listed = subprocess.run(
             ["git", "ls-files", "--cached", "--others", "--exclude-standard", "Package.swift", "Sources", "Tests"],
             cwd=TOP, check=True, stdout=subprocess.PIPE, text=True).stdout.split("\n")
@@ -219,14 +220,12 @@ class Copy:
             file.write(content)
 
     def run(self, modules, limit, *words):
-        """Runs `swift` until it ends, a test fails or the time is up; then kills everything that is left."""
+        """Runs a command until it ends, a test fails or the time is up; then kills everything that is left."""
         environment = dict(os.environ, RAFT_LONG_TESTS="1", RAFT_ONLY=",".join(sorted(modules)))
         log = os.path.join(self.scratch, "swift.log")
         with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
             process = subprocess.Popen(
-                ["swift", *words, "-debug-info-format", "none",
-                 "--package-path", self.folder, "--scratch-path", os.path.join(self.scratch, "build")],
-                env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
+                words, cwd=self.folder, env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
             said, end = "", time.monotonic() + limit
             while (status := process.poll()) is None and not FAILURE.search(said):
                 if time.monotonic() > end:
@@ -234,19 +233,22 @@ class Copy:
                     break
                 time.sleep(0.2)
                 said += reader.read()
-            # The tests run in a process group of their own, but in the same session.
+            # The programs that a test starts may have process groups of their own, but stay in the session.
             subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=False)
             process.wait()
             return 1 if status is None else status, said + reader.read()
 
     def build(self, modules):
-        status, said = self.run(modules, 1800, "build", "--build-tests")
+        status, said = self.run(
+            modules, 1800, "swift", "build", "--build-tests", "-debug-info-format", "none", "--scratch-path", self.built)
         return None if status == 0 else "\n".join(re.findall(r"^.*error: .*$", said, re.M)[:3]) or said[-500:]
 
     def test(self, bug, limit=900):
         """The failure that the tests report for a bug; `None` if they pass."""
         pattern = "^(" + "|".join(bug.tests) + ")"
-        status, said = self.run(bug.modules, limit, "test", "--skip-build", "--filter", pattern)
+        # `swift test` would plan the build again, which takes longer than most of the tests.
+        program = os.path.join(self.built, "debug/raftPackageTests.xctest")
+        status, said = self.run(bug.modules, limit, program, "--testing-library", "swift-testing", "--filter", pattern)
         if status == 0 and not re.search(r"Test run with [1-9]", said):
             sys.exit(f"{pattern} runs no test")
         failed = FAILURE.findall(said)
@@ -296,7 +298,8 @@ def chosen(module, asked, chance):
     if asked.count:
         bugs = [bug for bug in bugs if "EndToEndTests" not in bug.modules]
         bugs = chance.sample(bugs, min(asked.count, len(bugs)))
-    return bugs
+    # Neighbours in this order mostly need the same modules and files compiled.
+    return sorted(bugs, key=lambda bug: (len(bug.modules), sorted(bug.modules), sorted(bug.files)))
 
 
 def examine(copy, module, asked, chance):
