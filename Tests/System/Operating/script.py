@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -23,26 +24,33 @@ TOP = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 import samples  # noqa: E402, RUF100
-from cluster import check, copy_script, free_ports, wait  # noqa: E402, RUF100
+from cluster import check, copy_script, wait  # noqa: E402, RUF100
 
 # The findings of `raftctl check` that a wrong file causes. A busy machine may cause others.
 CONFIGURATION_FAULTS = {
     "awaitsReload", "badFile", "membersChanging", "needsRestart", "noLeader", "noMajority", "otherAddress",
     "otherLayout", "otherMembers", "otherTiming", "reloadRefused", "removed", "unreachable"}
 
+# The tests mostly wait for their peers.
+TESTS_AT_ONCE = 3
 
 # Runs a command as a user who owns nothing.
 NOBODY = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
 
 
 def five_free_ports():
-    """Consecutive UDP ports, because the script puts further peers on the ports after the last one."""
-    while True:
-        first = free_ports(1, socket.SOCK_DGRAM)[0]
-        with suppress(OSError, OverflowError), ExitStack() as sockets:
+    """Consecutive UDP ports, because the script puts further peers on the ports after the last one.
+
+    Each process has a range of its own, below the ports that the system hands out. Otherwise another test or a raftctl
+    could take the port of a peer that is down.
+    """
+    lowest = 10_000 + os.getpid() % 400 * 50
+    for first in range(lowest, lowest + 50, 5):
+        with suppress(OSError), ExitStack() as sockets:
             for port in range(first, first + 5):
                 sockets.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM)).bind(("127.0.0.1", port))
             return list(range(first, first + 5))
+    raise AssertionError(f"the 50 UDP ports from {lowest} on are taken")
 
 
 class Checkout:
@@ -206,8 +214,8 @@ def state_advises_a_command_of_the_script(checkout):
 
 def advice_runs_as_pasted_from_any_directory(checkout):
     def follow(state, pattern, directory):
-        wait(lambda: re.search(pattern, checkout.run(*state, status=None, directory=directory)), f"{state} advises", 30)
-        advice = re.search(pattern, checkout.run(*state, status=None, directory=directory))[1]
+        advice = wait(lambda: re.search(pattern, checkout.run(*state, status=None, directory=directory)),
+                      f"{state} advises", 30)[1]
         checkout.run("bash", "-c", advice, directory=directory)
 
     checkout.script(4)
@@ -232,8 +240,8 @@ def advice_runs_as_pasted_from_any_directory(checkout):
 
 def the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop(checkout):
     def follow(word):
-        wait(lambda: word in checkout.script("status", status=None), f"the advice has {word}", 30)
-        advice = re.search(rf"(?:run|use) ([^,\n]*{word}.*)", checkout.script("status", status=None))
+        advice = wait(lambda: re.search(rf"(?:run|use) ([^,\n]*{word}.*)", checkout.script("status", status=None)),
+                      f"the advice has {word}", 30)
         checkout.run("bash", "-c", advice[1])
 
     checkout.script(3, "--", "sleep", "1d")
@@ -432,10 +440,9 @@ def a_cut_moves_the_service_and_outlasts_a_restart_until_the_advice_heals_it(che
     wait(lambda: re.search(rf"test runs on peer [^{old}]", checkout.raftctl("state", status=None)), "the service moves", 30)
     checkout.script("restart", old)
     advice = f"peer {old} is cut off from peers .*: run (.*heal)\n"
-    wait(lambda: re.search(advice, checkout.script("status", status=None)), "the peer is still cut off", 30)
-    status = checkout.script("status", status=None)
-    check(status.startswith(f"Peer {old} is cut off") and "firewall" not in status, status)
-    checkout.run("bash", "-c", re.search(advice, status)[1])
+    found = wait(lambda: re.search(advice, checkout.script("status", status=None)), "the peer is still cut off", 30)
+    check(found.string.startswith(f"Peer {old} is cut off") and "firewall" not in found.string, found.string)
+    checkout.run("bash", "-c", found[1])
     await_cut(checkout, [])
     check(checkout.script("heal") == "Nothing is cut.\n", "a second heal succeeds")
 
@@ -890,62 +897,73 @@ esac
     check((checkout.directory / ".build/debug").samefile(checkout.programs), "the README's path leads to the programs")
 
 
+TESTS = [
+    plain_raftctl_sees_the_cluster_until_it_is_stopped,
+    a_file_of_five_peers_starts_five_or_fewer,
+    a_resized_cluster_starts_again_with_its_data_under_its_new_size,
+    a_failed_resize_can_be_repeated,
+    the_store_survives_the_loss_of_one_data_directory,
+    the_first_peers_start_again_after_resizes_have_replaced_them,
+    state_advises_a_command_of_the_script,
+    advice_runs_as_pasted_from_any_directory,
+    the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop,
+    a_start_with_another_size_names_the_drains_that_keep_it_from_a_leader,
+    reset_deletes_the_data_of_every_size_and_nothing_else,
+    the_demo_neither_uses_nor_changes_the_data_of_start,
+    resizes_keep_the_setting_and_raise_no_false_alarm,
+    without_the_fast_failover_wait_outlasts_the_timeout_and_history_knows_the_start,
+    the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
+    the_short_help_fits_one_screen_and_agrees_with_the_whole_help,
+    kill_and_freeze_take_several_peers_and_resolve_their_names_first,
+    resize_names_the_restart_that_it_needs_and_changes_nothing,
+    logs_with_f_shows_a_peer_that_is_added,
+    the_demo_kills_the_leader_after_a_transfer_at_its_prompt,
+    thaw_goes_on_after_a_peer_that_is_dead,
+    a_cut_moves_the_service_and_outlasts_a_restart_until_the_advice_heals_it,
+    a_cut_replaces_the_last_one_follows_a_resize_and_ends_with_a_stop,
+    the_peer_of_the_wire_protocol_votes_and_wins_but_cannot_be_cut,
+    a_copy_of_a_checkout_restarts_with_its_own_data,
+    the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
+    stop_elects_nobody_and_starts_nothing,
+    stop_comes_before_a_hand_over_that_is_already_waiting,
+    logs_with_f_begins_as_logs_does_and_ends_with_its_reader,
+    errors_point_to_the_script_while_no_peer_runs,
+    the_next_commands_can_be_pasted_however_the_script_was_called,
+    the_peers_stay_within_reach_whatever_the_file_says,
+    sighup_restart_and_resize_apply_an_edited_file,
+    frozen_peers_thaw_and_stop_without_being_killed,
+    a_file_that_cannot_be_started_gets_a_reason,
+    any_spelling_that_raftd_accepts_starts_restarts_and_resizes,
+    stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file,
+    another_user_changes_nothing_and_is_told_why,
+    another_shell_hands_over_to_bash_or_asks_for_it,
+    a_link_to_the_script_finds_its_parts_and_a_copy_says_that_they_are_missing,
+    a_missing_program_is_named_before_anything_happens,
+    the_script_can_be_traced,
+    a_new_start_forgets_the_outages_of_the_last_run,
+    logs_shows_each_cause_above_its_effect,
+    logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond,
+    the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
+    a_mistake_prints_its_cause_and_how_to_get_help,
+    one_build_makes_both_programs_and_only_a_changed_source_repeats_it,
+]
+
+
+def run_test(test):
+    with tempfile.TemporaryDirectory(prefix="a=checkout ") as directory:
+        checkout = Checkout(directory, sys.argv[1:3])
+        try:
+            test(checkout)
+        finally:
+            checkout.script("stop")
+    return test.__name__.replace("_", " ")
+
+
 def main():
-    for test in (plain_raftctl_sees_the_cluster_until_it_is_stopped,
-                 a_file_of_five_peers_starts_five_or_fewer,
-                 a_resized_cluster_starts_again_with_its_data_under_its_new_size,
-                 a_failed_resize_can_be_repeated,
-                 the_store_survives_the_loss_of_one_data_directory,
-                 the_first_peers_start_again_after_resizes_have_replaced_them,
-                 state_advises_a_command_of_the_script,
-                 advice_runs_as_pasted_from_any_directory,
-                 the_advice_ends_a_pause_and_the_drains_that_outlast_a_stop,
-                 a_start_with_another_size_names_the_drains_that_keep_it_from_a_leader,
-                 reset_deletes_the_data_of_every_size_and_nothing_else,
-                 the_demo_neither_uses_nor_changes_the_data_of_start,
-                 resizes_keep_the_setting_and_raise_no_false_alarm,
-                 without_the_fast_failover_wait_outlasts_the_timeout_and_history_knows_the_start,
-                 the_advice_brings_back_dead_and_frozen_peers_with_their_data_command_and_logs,
-                 the_short_help_fits_one_screen_and_agrees_with_the_whole_help,
-                 kill_and_freeze_take_several_peers_and_resolve_their_names_first,
-                 resize_names_the_restart_that_it_needs_and_changes_nothing,
-                 logs_with_f_shows_a_peer_that_is_added,
-                 the_demo_kills_the_leader_after_a_transfer_at_its_prompt,
-                 thaw_goes_on_after_a_peer_that_is_dead,
-                 a_cut_moves_the_service_and_outlasts_a_restart_until_the_advice_heals_it,
-                 a_cut_replaces_the_last_one_follows_a_resize_and_ends_with_a_stop,
-                 the_peer_of_the_wire_protocol_votes_and_wins_but_cannot_be_cut,
-                 a_copy_of_a_checkout_restarts_with_its_own_data,
-                 the_advice_after_an_edit_of_the_timing_keeps_the_cluster,
-                 stop_elects_nobody_and_starts_nothing,
-                 stop_comes_before_a_hand_over_that_is_already_waiting,
-                 logs_with_f_begins_as_logs_does_and_ends_with_its_reader,
-                 errors_point_to_the_script_while_no_peer_runs,
-                 the_next_commands_can_be_pasted_however_the_script_was_called,
-                 the_peers_stay_within_reach_whatever_the_file_says,
-                 sighup_restart_and_resize_apply_an_edited_file,
-                 frozen_peers_thaw_and_stop_without_being_killed,
-                 a_file_that_cannot_be_started_gets_a_reason,
-                 any_spelling_that_raftd_accepts_starts_restarts_and_resizes,
-                 stop_kill_pid_and_logs_need_neither_programs_nor_a_valid_file,
-                 another_user_changes_nothing_and_is_told_why,
-                 another_shell_hands_over_to_bash_or_asks_for_it,
-                 a_link_to_the_script_finds_its_parts_and_a_copy_says_that_they_are_missing,
-                 a_missing_program_is_named_before_anything_happens,
-                 the_script_can_be_traced,
-                 a_new_start_forgets_the_outages_of_the_last_run,
-                 logs_shows_each_cause_above_its_effect,
-                 logs_keeps_the_place_of_a_line_that_is_repeated_within_a_millisecond,
-                 the_examples_of_the_wire_protocol_and_of_raftd_work_as_printed,
-                 a_mistake_prints_its_cause_and_how_to_get_help,
-                 one_build_makes_both_programs_and_only_a_changed_source_repeats_it):
-        with tempfile.TemporaryDirectory(prefix="a=checkout ") as directory:
-            checkout = Checkout(directory, sys.argv[1:3])
-            try:
-                test(checkout)
-            finally:
-                checkout.script("stop")
-        print(test.__name__.replace("_", " "), flush=True)
+    # With threads, one test's child could inherit a program that another is copying, which then could not be run.
+    with ProcessPoolExecutor(TESTS_AT_ONCE) as pool:
+        for name in pool.map(run_test, TESTS):
+            print(name, flush=True)
 
 
 if __name__ == "__main__":
