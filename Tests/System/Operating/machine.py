@@ -21,8 +21,14 @@ if [ -n "$4" ]; then mount --bind "$4" /mnt; else mount -t tmpfs tmpfs /mnt; fi
 mkdir -p /mnt/upper /mnt/work /mnt/root
 mount -t overlay overlay -o "lowerdir=$5,upperdir=/mnt/upper,workdir=/mnt/work" /mnt/root
 cd /mnt/root
-# A new machine starts none of the servers that happen to be installed here.
-[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants
+if [ ! -e ../upper/test ]; then
+    # A new machine starts none of the servers that happen to be installed here.
+    rm -rf etc/systemd/system/*.wants
+    # It has no hardware or console either. Without their units, a daemon-reload takes half the time.
+    find lib/systemd/system/*.wants -type l ! -name 'dbus*' ! -name 'systemd-journal*' ! -name 'systemd-sys*' \\
+        ! -name 'systemd-tmpfiles-setup*' ! -name 'systemd-machine-id*' ! -name 'systemd-user-sessions*' -delete
+    (cd lib/systemd/system && rm -rf initrd* modprobe* *udev* *fsck* *cryptsetup* *getty* *pcrphase* *repart* *sysext*)
+fi
 mount -t proc proc proc
 mount -t sysfs sysfs sys
 umount -R sys/fs/cgroup 2>/dev/null || true
@@ -37,10 +43,10 @@ done
 mkdir dev/shm dev/pts
 ln -s pts/ptmx dev/ptmx
 mkdir -p test run/systemd/system
-# It has no devices, logins or init scripts, and looking for them is half the work of a boot or a daemon-reload.
-for unit in udevd udev-trigger logind; do ln -s /dev/null run/systemd/system/systemd-$unit.service; done
+# It has no logins or init scripts, and looking for them is half the work of a boot or a daemon-reload.
+ln -s /dev/null run/systemd/system/systemd-logind.service
 mkdir run/systemd/system-generators
-for path in lib/systemd/system-generators/systemd-*; do ln -s /dev/null "run/${path#lib/}"; done
+for path in lib/systemd/system-generators/*; do ln -s /dev/null "run/${path#lib/}"; done
 mount --rbind "$1" test
 cat >run/systemd/system/test.target <<END
 [Unit]

@@ -31,13 +31,14 @@ def check(condition, words):
         raise AssertionError(words)
 
 
-def wait(act, words, seconds=20):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+def wait(act, words, seconds=20, longest_pause=0.1):
+    """Repeats `act` until it returns something true. Most acts start a program, so the pause grows after 0.4 s."""
+    start = time.monotonic()
+    while time.monotonic() < start + seconds:
         value = act()
         if value:
             return value
-        time.sleep(0.02)
+        time.sleep(min(longest_pause, max(0.02, (time.monotonic() - start) / 20)))
     raise AssertionError(f"not within {seconds} s: {words}")
 
 
