@@ -11,14 +11,14 @@ Skipped, with a message, if machines with a real systemd cannot be made.
 
 import base64
 import json
-import subprocess
+import os
 import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "../System/Operating"))
 
-from hosts import Host, Manual, run_steps
+from hosts import Manual, boot_alike, run_parts, run_steps
 from systemd import check, wait
 
 # The sample of the last release, whose invitations must still be accepted.
@@ -41,16 +41,13 @@ ExecStopPost=rm -f /opt/sleep
 class Site:
     """Three machines with the package and a unit."""
 
-    def __init__(self, place, package, name, *_):
-        self.manual, self.path = Manual(lambda *_: False), HERE / name / "installed.json"
-        self.hosts = [Host(place, number) for number in (1, 2, 3)]
-        for host in self.hosts:
-            host.boot()
-            host.copy(package, "raft.deb")
+    def __init__(self, place, package, name=None, *_):
+        self.manual, self.path = Manual(lambda *_: False), HERE / (name or os.environ["PART"]) / "installed.json"
+
+        def install(host):
             host.write(UNIT, "[Service]\nExecStart=sleep infinity\n")
-            host.begin("dpkg -i raft.deb")
-        for host in self.hosts:
-            host.result("dpkg")
+            host.install(package)
+        self.hosts = boot_alike(place, (1, 2, 3), install)
 
     def sample(self):
         return json.loads(self.path.read_text())
@@ -239,21 +236,30 @@ def it_shrinks_and_is_undone(site):
 STEPS = [its_disproved_doubt_stays_disproved, its_machines_start_with_their_store, its_history_is_kept,
          its_remembered_addresses_replace_the_name_server, a_third_machine_joins,
          its_unit_and_address_move, its_gates_pass_the_check, update_replaces_only_a_root_gate_without_a_restart,
-         a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
-         a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
+         a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread]
+
+# These steps replace and remove the files in /etc, after the steps above have shown that the sample's data is read.
+LAST_STEPS = [a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 
 
-def test_all_samples(programs):
-    """Tests each sample on machines of its own, and stops at the first failure."""
-    for path in sorted(HERE.glob("*/installed.json")):
-        print(f"installed: the sample {path.parent.name}", flush=True)
-        status = subprocess.run([sys.executable, __file__, programs, path.parent.name], check=False).returncode
-        if status != 0:
-            return status
-    return 0
+def layout(name):
+    """What a release has installed, without the data, keys, times and digests that differ in each recording."""
+    def text(file):
+        if file["path"].endswith(".setup"):
+            return [(key, value if key == "arguments" else None) for key, value in json.loads(file["text"]).items()]
+        return None if file["path"].endswith(".key") else file.get("text")
+    sample = json.loads((HERE / name / "installed.json").read_text())
+    return str([(file["path"], file["mode"], file["owner"], text(file)) for file in sample["init"] + sample["join"]])
+
+
+def steps_of_all_samples():
+    """Of several releases that have installed the same files, only one takes the last steps."""
+    names = sorted(path.parent.name for path in HERE.glob("*/installed.json"))
+    distinct = {layout(name): name for name in [*names, LAST_RELEASE]}.values()
+    return {name: STEPS + LAST_STEPS if name in distinct else STEPS for name in names}
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 2:
-        sys.exit(test_all_samples(sys.argv[1]))
-    sys.exit(run_steps(Site, [record] if "--record" in sys.argv else STEPS))
+    if sys.argv[2:]:
+        sys.exit(run_steps(Site, [record] if "--record" in sys.argv else STEPS + LAST_STEPS))
+    sys.exit(run_parts(Site, steps_of_all_samples()))

@@ -6,10 +6,9 @@ usage: containers.py BIN DEB...    (a directory with the programs or a package o
 Skipped, with a message, if such machines cannot be made.
 """
 
-import os
 import sys
 
-from hosts import Host, Manual, run_steps
+from hosts import Manual, boot_alike, run_steps
 from systemd import check, wait
 
 # Appends the time to its file ten times a second. After SIGTERM, it goes on for as many ticks as /out/delay says.
@@ -102,15 +101,15 @@ def hand_over(host):
 
 
 def install_docker(site):
-    site.hosts = [Host(site.place, number) for number in (1, 2, 3)]
-    for host in site.hosts:
-        host.boot()
+    def install(host):
         for path in site.packages:
-            host.copy(path, os.path.basename(path))
+            host.copy(path)
         host.write("/etc/docker/daemon.json", DAEMON)
         host.write("/image/bin/worker", WORKER, 0o755)
         host.write("/srv/out/ticks", "")
-    site.everywhere("rm -f /usr/local/bin/docker; dpkg --force-depends -i *.deb && systemctl start docker")
+        host.type("rm -f /usr/local/bin/docker; dpkg --force-depends -i *.deb")
+    site.hosts = boot_alike(site.place, (1, 2, 3), install)
+    site.everywhere("systemctl start docker")
     site.everywhere("cp --parents $(ldd /bin/busybox | grep -o '/[^ ]*') /image; cp /bin/busybox /image/bin && "
                     "tar -C /image -c . | docker import - worker")
     site.everywhere(f"docker run -d --restart always {OPTIONS} --name neighbour worker /bin/busybox sleep 9999")

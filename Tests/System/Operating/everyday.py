@@ -2,9 +2,11 @@
 """Follows the quick start for a service that must run only once, and the manual's sections on everyday work with it.
 
 It uses three machines with a real systemd and Debian's nginx, so that the output names the manual's machines and unit.
+The steps of troubleshooting.py and silence.py run beside its own, on further machines.
 
 usage: everyday.py BIN DEB...    (as for start.py)
 
+With SHOW=1 in the environment, it prints the real output of the situations, from which the samples can be refreshed.
 Skipped, with a message, if such machines cannot be made.
 """
 
@@ -12,16 +14,10 @@ import re
 import sys
 import time
 
-from hosts import Manual, run_steps, samples
-from start import (
-    ADDRESS,
-    Client,
-    Start,
-    has_address,
-    nginx_processes,
-    remove_the_health_check,
-    runs_nginx,
-)
+import silence
+import troubleshooting
+from hosts import Manual, run_parts
+from start import ADDRESS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
 CREATE = "Create the cluster"
@@ -34,20 +30,6 @@ WITNESS = "Add a witness"
 
 
 class Everyday(Start):
-    def lead_on(self, name):
-        if self.settles().name != name:
-            self.type_line(self.hosts[0], f"raftctl transfer --to {name}")
-        check(self.settles().name == name, f"{name} leads")
-        return self.host(name)
-
-    def shows(self, host, section, command):
-        """Repeats a command that changes nothing until it prints the section's sample, whatever its exit status."""
-        script = "\n".join(self.manual.commands(section, command))
-        sample, end = self.manual.block(section, "text"), time.monotonic() + 20
-        while samples.differences(sample, printed := host.enter("sh", "-c", script).stdout) and time.monotonic() < end:
-            time.sleep(0.2)
-        self.manual.compare(section, printed)
-
     def advice(self, host, name):
         """Waits until `check` advises the raftctl command with this name, and returns that command as it is printed."""
         def find():
@@ -83,6 +65,12 @@ def let_another_machine_take_over(site):
     site.type(former, TAKE_OVER, "rehearse")
     site.is_resolved(former, "rehearse")
     return f"the client's gap is {gap:.0f} ms"
+
+
+def remove_the_health_check(site):
+    """The cluster has to notice the faults of the following steps without its help."""
+    site.run_printed_commands(site.hosts[0].type("raftctl update web --without check-command"))
+    check("--check-command" not in site.settles().type("raftctl update web"), "the leader has no health check")
 
 
 def restart_on_a_follower(site):
@@ -188,4 +176,4 @@ STEPS = [create_the_cluster, let_another_machine_take_over, remove_the_health_ch
          change_and_remove_a_cluster_with_the_printed_commands]
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Everyday, STEPS))
+    sys.exit(run_parts(Everyday, {"work": STEPS, "troubleshooting": troubleshooting.STEPS, "silence": silence.STEPS}))

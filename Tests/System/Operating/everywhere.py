@@ -14,7 +14,7 @@ import shlex
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from hosts import Manual, run_steps
+from hosts import Manual, run_parts
 from ssh import ACCOUNT, provide_account
 from start import ADDRESS, Client, Start, has_address, runs_nginx
 from systemd import check, wait
@@ -134,13 +134,22 @@ def release(host):
     os.remove(host.path("/run/held"))
 
 
-def install(site):
-    site.install(1, 2, 3, 4, 5)
+def install(site, numbers=(1, 2, 3)):
+    site.install(*numbers)
     # The installation follows "Get started", whose samples start.py compares.
     site.manual = Manual(lambda *_: False)
-    provide_account(site.hosts[:3])
-    site.client = Client(ADDRESS)
+    site.client = Client(ADDRESS, pause=0.1)
     site.watch.exclusive, site.watch.pause, site.watch.hosts = (has_address,), 0.1, list(site.hosts)
+
+
+def install_five(site):
+    install(site, (1, 2, 3, 4, 5))
+
+
+def init_with_the_odd_check(site):
+    """The later updates, and their undoing, have to keep the text of this check."""
+    site.first.type(INIT.replace("'curl -fsS localhost'", shlex.quote(ODD_CHECK)))
+    site.all_have(f"--check-command {shlex.quote(ODD_CHECK)}")
 
 
 def init_checks_its_access_first(site):
@@ -166,6 +175,7 @@ def init_completes_after_a_failed_invitation(site):
 
 
 def an_account_with_sudo_sets_an_odd_check(site):
+    provide_account(site.hosts)
     options = f"--check-command {shlex.quote(ODD_CHECK)}"
     site.first.write("/srv/typed", f"ssh-add -q key && {SUDO} {update(options)}\n")
     line, third = f"runuser -l {ACCOUNT} -c 'ssh-agent sh /srv/typed'", site.host("db3")
@@ -313,13 +323,21 @@ def leave_completes_after_a_kill(site):
     site.changes_nothing(LEAVE, 0)
 
 
-STEPS = [install, init_checks_its_access_first, init_completes_after_a_failed_invitation,
-         an_account_with_sudo_sets_an_odd_check, a_paused_leader_is_left_alone,
-         a_rollout_excludes_others_and_outlives_its_terminal, a_rollout_completes_after_ctrl_c_and_a_kill,
-         an_update_completes_after_a_machine_has_died, a_check_that_fails_on_one_spare_is_undone,
-         a_unit_that_fails_on_the_spares_is_undone, a_spare_that_was_broken_before_undoes_nothing,
-         grow_to_five_with_a_witness_and_change_the_timing, a_second_cluster_comes_and_goes,
-         remove_a_machine_that_is_down, only_a_person_recovers, run_nginx_only_once, leave_completes_after_a_kill]
+PARTS = {
+    "interruptions": [
+        install, init_checks_its_access_first, init_completes_after_a_failed_invitation,
+        an_account_with_sudo_sets_an_odd_check, a_paused_leader_is_left_alone,
+        a_rollout_excludes_others_and_outlives_its_terminal, a_rollout_completes_after_ctrl_c_and_a_kill,
+        an_update_completes_after_a_machine_has_died],
+    "failures": [
+        install, init_with_the_odd_check, a_check_that_fails_on_one_spare_is_undone,
+        a_unit_that_fails_on_the_spares_is_undone, a_spare_that_was_broken_before_undoes_nothing,
+        only_a_person_recovers],
+    "members": [
+        install_five, init_with_the_odd_check, grow_to_five_with_a_witness_and_change_the_timing,
+        a_second_cluster_comes_and_goes, remove_a_machine_that_is_down, run_nginx_only_once,
+        leave_completes_after_a_kill],
+}
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Everywhere, STEPS))
+    sys.exit(run_parts(Everywhere, PARTS))

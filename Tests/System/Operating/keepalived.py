@@ -8,17 +8,19 @@ It goes there and back five times: with one address, with a unit that listens on
 The two commands meet failures, hang-ups and interruptions on the way.
 
 With ROUNDS, it also measures under both programs how long a client waits after the holder's HAProxy has stopped.
+Only the first part runs then, because the others would disturb the measurement.
 The machines use the keepalived, haproxy and curl of this one. Skipped, with a message, if they cannot be made.
 """
 
 import json
+import os
 import random
 import socketserver
 import sys
 import threading
 import time
 
-from hosts import Host, Manual, read, run_steps
+from hosts import Manual, boot_alike, read, run_parts
 from ssh import provide_ssh
 from start import ADDRESS, Client, Start, has_address, median
 from systemd import check, wait
@@ -193,16 +195,14 @@ def running(host, *units):
 
 
 def run_keepalived(site):
-    site.hosts = site.servers = [Host(site.place, number) for number in (1, 2, 3)]
-    for host in site.hosts:
-        host.boot()
-        host.copy(site.package, "raft.deb")
+    site.hosts = site.servers = boot_alike(site.place, (1, 2, 3), lambda host: host.install(site.package))
     provide_ssh(site.hosts)
     site.configure(TRACKING)
     for host in site.hosts:
         host.type(f"ln -sf {CONFIGURATION} /etc/keepalived/keepalived.conf")
-        host.type("systemctl enable --now haproxy keepalived && dpkg -i raft.deb")
+        host.type("systemctl enable --now haproxy keepalived")
     site.client = Client(ADDRESS)
+    wait(lambda: site.settles() is site.hosts[0], "keepalived has the address on db1", 60)
     return site.measure()
 
 
@@ -382,7 +382,7 @@ def a_killed_way_back_from_a_unit_can_be_repeated(site):
     first, *spares = site.hosts
     # With --everywhere, the hand-over is a process of its own, which would survive the kill.
     first.type(f"{site.back_on_db1} >/dev/null 2>&1 &")
-    wait(lambda: not running(first, "raftd@web"), "the peer stops", 60)
+    wait(lambda: not running(first, "raftd@web"), "the peer stops", 60, longest_pause=0.02)
     first.type("kill -KILL $!; wait")
     site.is_served_by("keepalived", first.type(site.back), spares)
     first.type("systemctl is-enabled haproxy")
@@ -479,19 +479,28 @@ def the_way_back_after_a_recovery_needs_force(site):
     site.is_served_by("keepalived", first.type(f"{line} --force"))
 
 
-STEPS = [run_keepalived, nothing_changes_if_only_db2_would_lose_something,
-         keepalived_outlasts_a_dry_run_and_a_refused_check, type_the_recipe_with_the_mail_hook, run_raftd,
-         the_address_passes_over_a_dead_spare, db1_alone_cannot_go_back_before_the_cluster_has_shrunk,
-         raft_outlasts_a_broken_keepalived_while_db3_is_down, go_back_to_keepalived_without_db3,
-         a_repeat_clears_the_machine_that_was_down, an_interrupted_switch_to_a_unit_leaves_the_server_running,
-         the_repeated_switch_to_a_unit_outlives_its_connection, raft_returns_if_keepalived_fails_after_raft_has_let_go,
-         raft_returns_although_a_killed_way_back_has_removed_the_gate, a_killed_way_back_from_a_unit_can_be_repeated,
-         init_refuses_whatever_would_end_with_keepalived,
-         after_a_failed_takeover_keepalived_runs_everywhere_with_its_untracked_address,
-         the_remedies_lead_there_and_back, switch_two_addresses_with_a_witness, split_the_addresses_into_two_clusters,
-         keepalived_stays_off_while_another_cluster_has_one_of_its_addresses,
-         the_way_back_from_two_clusters_outlives_its_connection, the_switch_with_a_virtual_mac_outlives_its_connection,
-         the_way_back_after_a_recovery_needs_force]
+PARTS = {
+    "one-address": [
+        run_keepalived, nothing_changes_if_only_db2_would_lose_something,
+        keepalived_outlasts_a_dry_run_and_a_refused_check, type_the_recipe_with_the_mail_hook, run_raftd,
+        the_address_passes_over_a_dead_spare, db1_alone_cannot_go_back_before_the_cluster_has_shrunk,
+        raft_outlasts_a_broken_keepalived_while_db3_is_down, go_back_to_keepalived_without_db3,
+        a_repeat_clears_the_machine_that_was_down],
+    "unit-and-refusals": [
+        run_keepalived, an_interrupted_switch_to_a_unit_leaves_the_server_running,
+        the_repeated_switch_to_a_unit_outlives_its_connection, raft_returns_if_keepalived_fails_after_raft_has_let_go,
+        raft_returns_although_a_killed_way_back_has_removed_the_gate, a_killed_way_back_from_a_unit_can_be_repeated,
+        init_refuses_whatever_would_end_with_keepalived,
+        after_a_failed_takeover_keepalived_runs_everywhere_with_its_untracked_address,
+        the_remedies_lead_there_and_back],
+    "two-addresses": [
+        run_keepalived, switch_two_addresses_with_a_witness, split_the_addresses_into_two_clusters,
+        keepalived_stays_off_while_another_cluster_has_one_of_its_addresses,
+        the_way_back_from_two_clusters_outlives_its_connection, the_switch_with_a_virtual_mac_outlives_its_connection,
+        the_way_back_after_a_recovery_needs_force],
+}
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Replacement, STEPS))
+    if sys.argv[2:]:
+        os.environ["PART"] = "one-address"
+    sys.exit(run_parts(Replacement, PARTS))

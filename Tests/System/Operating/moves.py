@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from hosts import Host, Manual, call, read, run_steps
+from hosts import Host, Manual, boot_alike, call, read, run_steps
 from ssh import provide_ssh
 from start import ADDRESS, Start, has_address
 from systemd import check, wait
@@ -74,10 +74,9 @@ class DNSHost(Host):
 class Moves(Start):
     def __init__(self, place, package):
         super().__init__(place, package)
-        self.watch.pause = 0.02
         self.manual = Manual(lambda _, title: title in (MOVE, CLEAR))
         self.dnsmasq, self.founders_image = None, None
-        self.hosts = [DNSHost(place, number) for number in (1, 2, 3)]
+        self.hosts = boot_alike(place, (1, 2, 3), lambda host: host.install(package), DNSHost)
         self.first, self.second, self.third = self.hosts
 
     def host(self, name):
@@ -201,13 +200,8 @@ def refuses(host, line, status=1):
 
 def create_a_cluster_of_one(site):
     for host in site.hosts:
-        host.boot()
         host.rename(host.name)
-        host.copy(site.package, "raft.deb")
         host.write("/etc/systemd/system/app.service", UNIT)
-        host.begin("dpkg -i raft.deb")
-    for host in site.hosts:
-        host.result("dpkg")
     provide_ssh(site.hosts)
     site.serve_names()
     site.first.type(f"raftctl init web db1 --unit app --floating-ip {ADDRESS}/24 --election-timeout 700ms")

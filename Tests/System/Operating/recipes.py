@@ -5,7 +5,7 @@ A power cut ends all processes, but does not lose the page cache.
 
 import os
 
-from hosts import Host, Manual, call
+from hosts import Manual, boot_alike, call
 from ssh import provide_ssh
 from start import Start, has_address
 from systemd import wait
@@ -24,16 +24,8 @@ class Site(Start):
 
     def boot_machines(self, *packages):
         """Boots the machines, with raft and the Debian packages whose names begin with these words."""
-        self.hosts = [Host(self.place, number) for number in (1, 2, 3)]
-        for host in self.hosts:
-            host.boot()
-            host.copy(self.package, "raft.deb")
-            for path in self.debs:
-                if os.path.basename(path).startswith(packages):
-                    host.copy(path, os.path.basename(path))
-            host.begin("dpkg -i *.deb")
-        for host in self.hosts:
-            host.result("dpkg")
+        debs = [path for path in self.debs if os.path.basename(path).startswith(packages)]
+        self.hosts = boot_alike(self.place, (1, 2, 3), lambda host: host.install(self.package, *debs))
         provide_ssh(self.hosts)
 
     def create_cluster(self, section):

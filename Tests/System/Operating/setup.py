@@ -10,7 +10,7 @@ import json
 import shlex
 import sys
 
-from hosts import Host, Manual, run_steps
+from hosts import Manual, boot_alike, run_parts
 from systemd import check, wait
 
 # Everything that systemd or a shell would like to replace.
@@ -40,13 +40,9 @@ SITE = "raftctl init site db2 --unit site --election-timeout 300ms"
 class Setup:
     def __init__(self, place, package):
         self.manual = Manual(lambda *_: False)
-        self.hosts = [Host(place, number) for number in (1, 2, 3)]
+        self.hosts = boot_alike(place, (1, 2, 3), lambda host: host.install(package))
         for host in self.hosts:
-            host.boot()
-            host.copy(package, "raft.deb")
-            host.begin("dpkg -i raft.deb && install -d -o raft /srv/app && umask 077")
-        for host in self.hosts:
-            host.result("dpkg")
+            host.type("install -d -o raft /srv/app && umask 077")
         self.first, self.second, self.witness = self.hosts
         self.first.write("/srv/my service", SERVICE, 0o755)
 
@@ -482,18 +478,23 @@ def a_former_unit_ends_with_its_peer(setup):
     wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
 
 
-STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_update_warn_of_an_address_in_a_tunnel,
-         init_orders_the_peer_after_its_tunnel,
-         a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
-         a_check_that_finds_raftd_is_refused_and_fails_the_check, a_script_that_gives_root_is_refused_and_fails_the_check,
-         only_the_first_start_after_a_plain_init_skips_the_waits, init_and_join_warn_about_units,
-         a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
-         init_acknowledges_ctrl_c_while_it_waits_for_a_unit, leave_finishes_although_the_terminal_hangs_up,
-         a_killed_init_can_be_typed_again, join_checks_first,
-         a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
-         a_witness_stops_its_copy_of_a_unit, join_finishes_although_the_terminal_hangs_up,
-         leave_keeps_the_gate_and_says_how_to_free_the_unit, the_leader_refuses_a_check_that_fails,
-         a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]
+PARTS = {
+    "risks": [
+        init_and_update_warn_of_an_address_in_a_tunnel, init_orders_the_peer_after_its_tunnel,
+        a_check_that_times_out_is_answered_with_its_option, an_unsafe_unit_is_refused_and_fails_the_check,
+        a_check_that_finds_raftd_is_refused_and_fails_the_check,
+        a_script_that_gives_root_is_refused_and_fails_the_check],
+    "undo": [
+        only_the_first_start_after_a_plain_init_skips_the_waits, a_failed_init_leaves_the_machine_as_it_was,
+        the_only_member_returns_to_the_plain_service, init_acknowledges_ctrl_c_while_it_waits_for_a_unit,
+        leave_finishes_although_the_terminal_hangs_up],
+    "join": [
+        init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_join_warn_about_units,
+        a_killed_init_can_be_typed_again, join_checks_first, a_witness_runs_nothing_and_passes_the_service_on,
+        join_updates, leave_keeps_the_data, a_witness_stops_its_copy_of_a_unit,
+        join_finishes_although_the_terminal_hangs_up, leave_keeps_the_gate_and_says_how_to_free_the_unit,
+        the_leader_refuses_a_check_that_fails, a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer],
+}
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Setup, STEPS))
+    sys.exit(run_parts(Setup, PARTS))

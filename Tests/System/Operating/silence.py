@@ -1,20 +1,16 @@
-#!/usr/bin/env python3
 """Suspends systemd on one of three machines, and checks when the service moves and when it stays.
 
-usage: silence.py BIN DEB...    (as for start.py)
-
-Skipped, with a message, if such machines cannot be made.
+It is a part of everyday.py.
 """
 
 import contextlib
 import json
 import os
 import signal
-import sys
 import time
 
-from hosts import Manual, read, run_steps
-from start import ADDRESS, Client, Start, has_address, nginx_processes
+from hosts import Manual, read
+from start import ADDRESS, Client, has_address, nginx_processes
 from systemd import check, wait
 
 CAUSE = "systemd does not answer"
@@ -64,7 +60,7 @@ def create(site, cluster, options):
 def create_the_cluster(site):
     site.install(1, 2, 3)
     site.manual = Manual(lambda *_: False)
-    site.client = Client(ADDRESS)
+    site.client = Client(ADDRESS, pause=0.1)
     site.watch.hosts.append(site.hosts[0])
     create(site, "web", f"--unit nginx --floating-ip {ADDRESS}/24 --on-exit restart")
 
@@ -130,6 +126,3 @@ def a_container_and_a_paused_service_stay(site):
 
 STEPS = [create_the_cluster, a_dead_service_leaves_a_silent_leader, a_silent_follower_passes_the_service_on,
          a_container_and_a_paused_service_stay]
-
-if __name__ == "__main__":
-    sys.exit(run_steps(Start, STEPS))

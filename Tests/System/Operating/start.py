@@ -20,7 +20,7 @@ import sys
 import threading
 import time
 
-from hosts import Host, Manual, call, read, run_steps
+from hosts import Host, Manual, boot_alike, call, read, run_parts, samples
 from ssh import provide_ssh
 from systemd import check, wait
 
@@ -38,16 +38,20 @@ START_OVER = "Start over with a new cluster"
 SECTIONS = (PACKAGE, REHEARSE, CREATE, FAILOVER, MOVE_THE_UNIT, "Replace a machine", NIGHTLY, RESCUE, START_OVER,
             WAY_BACK, "Uninstall")
 
-# How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20.
+# How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20,
+# and the parts run one after the other.
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
 
 
 class Client(threading.Thread):
-    """Asks an address again and again, and notes when which machine has answered."""
+    """Asks an address again and again, and notes when which machine has answered.
 
-    def __init__(self, address):
+    A test that does not measure the gaps saves processor time with a longer `pause` between the requests.
+    """
+
+    def __init__(self, address, pause=0.002 if ROUNDS > 1 else 0.02):
         super().__init__(daemon=True)
-        self.address, self.answers, self.is_asking = address, [], True
+        self.address, self.pause, self.answers, self.is_asking = address, pause, [], True
         self.start()
 
     def run(self):
@@ -61,7 +65,7 @@ class Client(threading.Thread):
                         self.answers.append((time.monotonic(), found[1].decode()))
             except OSError:
                 pass
-            time.sleep(0.002 if ROUNDS > 1 else 0.02)
+            time.sleep(self.pause)
 
     def hears(self, is_wanted, words):
         """Waits for a new answer from a machine whose name is wanted, and returns its time."""
@@ -74,13 +78,17 @@ class Client(threading.Thread):
         return 1000 * max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
-def nginx_processes(host):
+def find_nginx(host):
     processes = read(f"{host.process.group}/system.slice/nginx.service/cgroup.procs").split()
-    return {process for process in processes if read(f"/proc/{process}/comm") == "nginx\n"}
+    return (process for process in processes if read(f"/proc/{process}/comm") == "nginx\n")
+
+
+def nginx_processes(host):
+    return set(find_nginx(host))
 
 
 def runs_nginx(host):
-    return bool(nginx_processes(host))
+    return any(find_nginx(host))
 
 
 def has_address(host):
@@ -93,7 +101,7 @@ class Watch(threading.Thread):
 
     def __init__(self):
         super().__init__(daemon=True)
-        self.hosts, self.doubles, self.looks, self.pause = [], set(), 0, 0.004
+        self.hosts, self.doubles, self.looks, self.pause = [], set(), 0, 0.02
         # The tests for what only the leader may have.
         self.exclusive = (runs_nginx, has_address)
         self.start()
@@ -119,18 +127,15 @@ class Start:
 
     def install(self, *numbers):
         """Boots new machines, and installs both packages; Debian starts nginx then."""
-        hosts = [Host(self.place, number) for number in numbers]
-        for host in hosts:
-            host.boot()
-            host.copy(self.package, "raft_1_all.deb")
+        def type_the_installation(host):
             for path in self.nginx:
-                host.copy(path, os.path.basename(path))
+                host.copy(path)
+            host.type("dpkg -i nginx*.deb")
+            host.copy(self.package, "raft_1_all.deb")
+            self.type(host, PACKAGE)
+        hosts = boot_alike(self.place, numbers, type_the_installation)
+        for host in hosts:
             host.write("/var/www/html/name", host.name)
-        for line in ["dpkg -i nginx*.deb", *self.manual.commands(PACKAGE)]:
-            for host in hosts:
-                host.begin(line)
-            printed = "".join(host.result(line) for host in hosts)
-        self.manual.compare_output(PACKAGE, printed)
         check(all(map(runs_nginx, hosts)), "Debian has started nginx")
         provide_ssh(hosts)
         self.hosts = sorted(self.hosts + hosts, key=lambda host: host.number)
@@ -162,6 +167,20 @@ class Start:
         """Repeats a command that changes nothing until it prints these words, whatever its exit status."""
         wait(lambda: words in host.enter("sh", "-c", line).stdout, f"{line} prints {words!r}", 30)
 
+    def shows(self, host, section, holding="", seconds=20):
+        """Repeats commands that change nothing until they print the section's sample, whatever their exit status."""
+        lines, sample = self.manual.commands(section, holding), self.manual.block(section, "text")
+        end = time.monotonic() + seconds
+        while True:
+            # A terminal would wrap long lines.
+            printed = "".join(host.enter("sh", "-c", line).stdout for line in lines)
+            if not samples.differences(sample, printed) or time.monotonic() > end:
+                break
+            time.sleep(0.2)
+        if os.environ.get("SHOW"):
+            print(f"--- {section}, on {host.name}:\n{printed}")
+        self.manual.compare(section, printed)
+
     def set_up(self, section, holding="--everywhere"):
         """Types a block on db1 after which all machines are members, and watches them from then on."""
         said = self.type(self.hosts[0], section, holding)
@@ -185,6 +204,14 @@ class Start:
         leader = wait(serving, "only the leader serves", 60)
         check(not self.watch.doubles, f"on two machines at once: {self.watch.doubles}")
         return leader
+
+    def lead_on(self, name):
+        """Moves the service to this machine, and returns the machine."""
+        host = self.host(name)
+        if self.settles() is not host:
+            self.type_line(host, f"raftctl transfer --to {name}")
+        check(self.settles() is host, f"{name} leads")
+        return host
 
     def follower(self):
         leader = self.settles()
@@ -214,6 +241,8 @@ def median(gaps):
 
 
 def install(start):
+    # This script has every kind of failover, so it looks more often than the others.
+    start.watch.pause = 0.004
     start.install(1, 2, 3)
 
 
@@ -361,10 +390,12 @@ def go_back_to_moving_only_the_address(start):
     return f"the client's gap is {gap:.0f} ms"
 
 
-def remove_the_health_check(start):
-    """The cluster has to notice the faults of the following steps without its help."""
-    start.run_printed_commands(start.hosts[0].type("raftctl update web --without check-command"))
-    check("--check-command" not in start.settles().type("raftctl update web"), "the leader has no health check")
+def create_a_cluster_without_a_health_check(start):
+    """The cluster has to notice the faults of the following steps without the help of a check."""
+    start.client = Client(ADDRESS)
+    start.hosts[0].type(f"raftctl init web db1 db2 db3 --floating-ip {ADDRESS}/24 --unit nginx --everywhere")
+    start.watch.hosts = list(start.hosts)
+    start.settles()
 
 
 def nginx_survives_a_pause_of_its_machine(start):
@@ -505,12 +536,17 @@ def remove_the_package(start):
     host.type("systemctl is-active nginx && systemctl is-enabled nginx")
 
 
-STEPS = [install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, one_command,
-         the_address_leaves_a_stopped_nginx, a_paused_outage_is_reported_as_the_client_sees_it, rehearse,
-         deploy_while_only_the_address_moves, let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
-         let_it_run_the_unit_with_the_printed_commands, remove_the_health_check, nginx_survives_a_pause_of_its_machine,
-         nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
-         upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package]
+PARTS = {
+    "first-steps": [
+        install, restart_nginx_alone, init_advises_how_to_begin_without_the_server, one_command,
+        the_address_leaves_a_stopped_nginx, a_paused_outage_is_reported_as_the_client_sees_it, rehearse,
+        deploy_while_only_the_address_moves, let_the_cluster_run_the_unit, go_back_to_moving_only_the_address,
+        let_it_run_the_unit_with_the_printed_commands],
+    "faults": [
+        install, create_a_cluster_without_a_health_check, nginx_survives_a_pause_of_its_machine,
+        nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
+        upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, start_over, remove_the_package],
+}
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Start, STEPS))
+    sys.exit(run_parts(Start, PARTS, at_once=1 if ROUNDS > 1 else 2))

@@ -1,21 +1,14 @@
-#!/usr/bin/env python3
 """Creates the situations of "Troubleshooting" and "Monitoring" on three machines with a real systemd and nginx.
 
 It runs the commands of both pages and of "A service in a crash loop", and compares every sample with the real output.
-
-usage: troubleshooting.py BIN DEB...    (as for start.py)
-
-With SHOW=1 in the environment, it prints the real output, from which the samples can be refreshed.
-Skipped, with a message, if such machines cannot be made.
+It is a part of everyday.py.
 """
 
 import os
 import re
-import sys
-import time
 
-from hosts import Manual, call, run_steps, samples
-from start import ADDRESS, Client, Start
+from hosts import Manual, call, samples
+from start import ADDRESS, Client
 from systemd import check, wait
 
 CONFIG = "/etc/raft/web.json"
@@ -28,57 +21,33 @@ TEXTFILE = "Use node_exporter instead of the server"
 QUICKLY = "--election-timeout 1s"
 
 
-class Troubleshooting(Start):
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
-        # start.py looks more often, at every kind of failover.
-        self.watch.pause = 0.05
+def create(test, name, options):
+    """Creates a cluster on all machines, with the commands that `init` prints."""
+    first = test.hosts[0]
+    said = test.run_printed_commands(first.type(f"raftctl init {name} db1 db2 db3 {QUICKLY} {options}"))
+    check("Still to invite: db3." in said, said)
+    check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
+    first.type(f"raftctl --cluster {name} wait --ready")
 
-    def create(self, name, options):
-        """Creates a cluster on all machines, with the commands that `init` prints."""
-        first = self.hosts[0]
-        said = self.run_printed_commands(first.type(f"raftctl init {name} db1 db2 db3 {QUICKLY} {options}"))
-        check("Still to invite: db3." in said, said)
-        check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
-        first.type(f"raftctl --cluster {name} wait --ready")
 
-    def lead_on(self, name):
-        host = self.host(name)
-        if self.settles() is not host:
-            self.type_line(host, f"raftctl transfer --to {name}")
-        check(self.settles() is host, f"{name} leads")
-        return host
+def journal_has(test, host, phrase):
+    """Waits until the manual's command for the details of an outage prints a phrase."""
+    page = (samples.MANUAL / "Troubleshooting.md").read_text(encoding="utf-8")
+    [command] = re.findall(r"For the details, run `(journalctl .*?)`", page)
+    test.prints(host, command, phrase)
 
-    def shows(self, host, section):
-        """Runs commands until they print a section's sample, because a situation takes a moment to develop."""
-        lines = self.manual.commands(section)
-        wanted, deadline = self.manual.block(section, "text"), time.monotonic() + 30
-        while True:
-            # A terminal would wrap long lines. Many of the commands exit with 1 in these situations.
-            printed = "".join(host.enter("sh", "-c", line).stdout for line in lines)
-            if not samples.differences(wanted, printed) or time.monotonic() > deadline:
-                break
-            time.sleep(0.2)
-        if os.environ.get("SHOW"):
-            print(f"--- {section}, on {host.name}:\n{printed}")
-        self.manual.compare(section, printed)
 
-    def journal_has(self, host, phrase):
-        """Waits until the manual's command for the details of an outage prints a phrase."""
-        page = (samples.MANUAL / "Troubleshooting.md").read_text(encoding="utf-8")
-        [command] = re.findall(r"For the details, run `(journalctl .*?)`", page)
-        self.prints(host, command, phrase)
-
-    def run_cron_job(self, host):
-        """Runs the manual's crontab line once, and returns the file that it writes."""
-        command = self.manual.block(TEXTFILE, "", "* * *").split(maxsplit=5)[5]
-        host.type("mkdir -p /var/lib/node_exporter")
-        host.enter("sh", "-c", command)
-        return host.read("/var/lib/node_exporter/raft.prom")
+def run_cron_job(test, host):
+    """Runs the manual's crontab line once, and returns the file that it writes."""
+    command = test.manual.block(TEXTFILE, "", "* * *").split(maxsplit=5)[5]
+    host.type("mkdir -p /var/lib/node_exporter")
+    host.enter("sh", "-c", command)
+    return host.read("/var/lib/node_exporter/raft.prom")
 
 
 def install(test):
     test.install(1, 2, 3)
+    test.watch.pause = 0.05
     # The installation follows "Get started", but the rest of that page belongs to other tests.
     test.manual = Manual(lambda page, title: page in ("Troubleshooting.md", "Monitoring.md") or title == CRASH_LOOP)
 
@@ -86,20 +55,20 @@ def install(test):
 def create_the_cluster(test):
     for host in test.hosts:
         host.write(HEALTH, "ok\n")
-    test.client = Client(ADDRESS)
+    test.client = Client(ADDRESS, pause=0.1)
     test.watch.hosts.append(test.hosts[0])
-    test.create("web", f"--unit nginx --floating-ip {ADDRESS}/24 --check-command 'curl -fsS localhost/health'")
+    create(test, "web", f"--unit nginx --floating-ip {ADDRESS}/24 --check-command 'curl -fsS localhost/health'")
 
 
 def raftd_dies(test):
     leader, _ = test.moves(lambda leader: leader.type("systemctl kill --kill-who=main --signal=KILL raftd@web"))
-    test.journal_has(leader, "raftd@web.service: Scheduled restart job")
+    journal_has(test, leader, "raftd@web.service: Scheduled restart job")
 
 
 def a_healthy_cluster(test):
     former = test.settles()
     leader = test.lead_on("db2" if former.name == "db1" else "db1")
-    test.journal_has(former, "was stopped")
+    journal_has(test, former, "was stopped")
     [command] = test.manual.commands("The verdict")
     verdict = r"✓ nginx runs on db\d; 3 of 3 peers agree; the cluster can lose 1 more peer"
     wait(lambda: re.search(verdict, leader.enter("sh", "-c", command).stdout), "the check passes", 30)
@@ -114,7 +83,7 @@ def the_server(test):
     test.prints(follower, "curl -si 127.0.0.1:7080/leader", "503 Service Unavailable")
     wait(lambda: leader.enter("curl", "-fs", f"{follower.address}:7080/health").returncode == 0,
          "another machine reaches the server")
-    wait(lambda: 'raft_term{cluster="web"' in test.run_cron_job(leader), "the cron job works with one cluster")
+    wait(lambda: 'raft_term{cluster="web"' in run_cron_job(test, leader), "the cron job works with one cluster")
 
 
 def a_health_check_fails(test):
@@ -132,7 +101,7 @@ def a_health_check_fails(test):
 def the_leader_is_cut_off(test):
     leader, follower = test.settles(), test.follower()
     call("ip", "link", "set", leader.port, "nomaster")
-    test.journal_has(leader, "(lease not renewed)")
+    journal_has(test, leader, "(lease not renewed)")
     test.prints(leader, "raftctl state", "only 1 of 3 peers answers")
     test.prints(follower, "raftctl state", "check the power, the network and the firewall there")
     call("ip", "link", "set", leader.port, "master", "net")
@@ -174,9 +143,9 @@ def a_crash_loop(test):
     for host in test.hosts:
         host.write(BROKEN, "nonsense\n")
     leader.enter("systemctl", "restart", "nginx")
-    test.shows(leader, CRASH_LOOP)
+    test.shows(leader, CRASH_LOOP, seconds=30)
     test.prints(leader, "journalctl -u nginx.service", "configuration file /etc/nginx/nginx.conf test failed")
-    test.journal_has(leader, "hands over the leadership")
+    journal_has(test, leader, "hands over the leadership")
     for host in test.hosts:
         os.remove(host.path(BROKEN))
     test.client.hears(bool, "nginx comes back by itself")
@@ -184,19 +153,16 @@ def a_crash_loop(test):
 
 def a_second_cluster(test):
     first = test.hosts[0]
-    test.create("jobs", "--port 7002 -- sleep infinity")
+    create(test, "jobs", "--port 7002 -- sleep infinity")
     wait(lambda: first.enter("raftctl", "check", "--cluster", "web").returncode == 0, "web is healthy again", 60)
     test.shows(first, "Monitor several clusters")
-    wait(lambda: all(f'raft_term{{cluster="{name}"' in test.run_cron_job(first) for name in ("jobs", "web")),
+    wait(lambda: all(f'raft_term{{cluster="{name}"' in run_cron_job(test, first) for name in ("jobs", "web")),
          "the cron job works with two clusters")
     first.type("systemctl stop raftd@jobs")
-    check('raft_peer_reachable{cluster="jobs",peer="1"} 0' in test.run_cron_job(first), "the file shows a dead peer")
+    check('raft_peer_reachable{cluster="jobs",peer="1"} 0' in run_cron_job(test, first), "the file shows a dead peer")
     check(not test.watch.doubles, f"on two machines at once: {test.watch.doubles}")
 
 
 STEPS = [install, create_the_cluster, raftd_dies, a_healthy_cluster, the_server, a_health_check_fails,
          the_leader_is_cut_off, a_peer_cannot_start, a_unit_is_masked, a_pause_is_forgotten, a_crash_loop,
          a_second_cluster]
-
-if __name__ == "__main__":
-    sys.exit(run_steps(Troubleshooting, STEPS))

@@ -15,7 +15,7 @@ import re
 import sys
 import time
 
-from hosts import Manual, read, run_steps, samples
+from hosts import Manual, read, run_parts, samples
 from moves import CLEAR, MOVE
 from ssh import ACCOUNT, provide_account
 from start import ADDRESS, REHEARSE, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
@@ -42,8 +42,6 @@ QUICKLY = " --election-timeout 700ms"
 class Walk(Start):
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        # start.py looks more often, at every kind of failover.
-        self.watch.pause = 0.02
         self.manual = Manual(
             lambda page, title: page in ("Start.md", "Install.md", "Changes.md", "Maintenance.md", "Recovery.md",
                                          "Security.md") and title not in (*SECTIONS[2:], MOVE, CLEAR))
@@ -57,7 +55,14 @@ class Walk(Start):
     def ask(self, address):
         if self.client:
             self.client.is_asking = False
-        self.client = Client(address)
+        self.client = Client(address, pause=0.1)
+
+    def create(self, init):
+        self.ask(ADDRESS)
+        self.first.type(init)
+        self.watch.hosts = list(self.hosts)
+        self.settles()
+        self.first.type("raftctl --timeout 30s put cursor 42")
 
     def update(self, section, holding=""):
         """Types a change, and checks that it is complete."""
@@ -78,11 +83,6 @@ class Walk(Start):
 
     def leader(self):
         return self.host(f"db{self.first.type('raftctl wait --ready').split()[0]}")
-
-    def lead_on(self, host):
-        if self.settles() is not host:
-            self.type_line(host, f"raftctl transfer --to {host.name}")
-        check(self.settles() is host, f"{host.name} leads")
 
     def restart_in_turn(self, section="Restart all peers"):
         leader = self.leader()
@@ -132,12 +132,12 @@ def a_wrong_init(walk):
 
 
 def the_right_init(walk):
-    walk.ask(ADDRESS)
     # The next step adds the README's check, as the manual's example of a change does.
-    walk.first.type(re.sub(r" --check-command '.*'", QUICKLY, walk.init))
-    walk.watch.hosts = list(walk.hosts)
-    walk.settles()
-    walk.first.type("raftctl --timeout 30s put cursor 42")
+    walk.create(re.sub(r" --check-command '.*'", QUICKLY, walk.init))
+
+
+def the_init_of_the_readme(walk):
+    walk.create(f"{walk.init} --election-timeout 1s")
 
 
 def a_new_check(walk):
@@ -164,7 +164,7 @@ def five_machines(walk):
 
 
 def three_machines(walk):
-    walk.lead_on(walk.host("db5"))
+    walk.lead_on("db5")
     walk.type(walk.first, "Remove machines")
     walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
@@ -191,7 +191,7 @@ def rehearse(walk):
 
 def deploy_a_version_with_errors(walk):
     leader, trial = walk.host("db2"), walk.host("db1")
-    walk.lead_on(leader)
+    walk.lead_on(leader.name)
     trial.type(BREAK_THE_PAGE)
     before = walk.starts()
     [line] = walk.manual.commands(DEPLOY, "--monitor")
@@ -207,7 +207,7 @@ def deploy_a_version_with_errors(walk):
 
 def deploy_a_version_that_fails_later(walk):
     leader, trial = walk.host("db2"), walk.host("db1")
-    walk.lead_on(leader)
+    walk.lead_on(leader.name)
     before = walk.starts()
     # The failure ends the command, so the long time costs nothing, and a busy machine cannot miss it.
     line = walk.drain_line(monitor=100)
@@ -230,7 +230,7 @@ def is_rolled_back(walk, before):
 
 def deploy_and_go_back(walk):
     leader = walk.host("db2")
-    walk.lead_on(leader)
+    walk.lead_on(leader.name)
     leader.type(walk.drain_line(monitor=1))
     walk.type(leader, DEPLOY, "transfer")
     check(walk.settles() is leader, "the old version runs again")
@@ -238,7 +238,7 @@ def deploy_and_go_back(walk):
 
 def deploy(walk):
     leader, seconds = walk.host("db2"), 5
-    walk.lead_on(leader)
+    walk.lead_on(leader.name)
     before, began = walk.starts(), time.monotonic()
     walk.manual.compare_output(DEPLOY, leader.type(walk.drain_line(monitor=seconds)), "--monitor")
     check(time.monotonic() - began > seconds, "the drain watches the new version")
@@ -312,7 +312,7 @@ def replace_a_disk(walk):
 
 
 def two_are_down(walk):
-    walk.lead_on(walk.host("db2"))
+    walk.lead_on("db2")
     for host in walk.hosts[1:]:
         host.cut_power()
     wait(lambda: "only 1 of 3 peers answers" in walk.first.enter("raftctl", "state").stdout, "there is no leader")
@@ -337,7 +337,7 @@ def both_are_back(walk):
 
 
 def the_plain_service(walk):
-    walk.lead_on(walk.first)
+    walk.lead_on("db1")
     before = walk.starts().total()
     [last] = walk.manual.commands("Go back to the plain service")
     # The recovery could not know whether db4 and db5 had become members again.
@@ -433,12 +433,16 @@ def move_and_prefer_a_peer(walk):
     check("PRIORITY" in walk.type_line(leader, "raftctl state"), "the peers have the priority")
 
 
-STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
-         three_machines, rehearse, drain, deploy_a_version_with_errors, deploy_a_version_that_fails_later,
-         deploy_and_go_back, deploy, migrate, drain_to_broken_followers, edit_the_file, rotate_the_key, use_sudo,
-         work_without_ssh, replace_a_disk, two_are_down, both_are_back, the_plain_service, write_the_files,
-         the_command_ends_with_a_frozen_peer, switch_keys_off, switch_keys_on_and_upgrade,
-         upgrade_beside_the_old_package, move_and_prefer_a_peer]
+PARTS = {
+    "service": [
+        install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, rehearse, drain,
+        deploy_a_version_with_errors, deploy_a_version_that_fails_later, deploy_and_go_back, deploy, migrate,
+        drain_to_broken_followers, use_sudo, work_without_ssh],
+    "machines": [
+        install, the_init_of_the_readme, five_machines, three_machines, edit_the_file, rotate_the_key, replace_a_disk,
+        two_are_down, both_are_back, the_plain_service, write_the_files, the_command_ends_with_a_frozen_peer,
+        switch_keys_off, switch_keys_on_and_upgrade, upgrade_beside_the_old_package, move_and_prefer_a_peer],
+}
 
 if __name__ == "__main__":
-    sys.exit(run_steps(Walk, STEPS))
+    sys.exit(run_parts(Walk, PARTS))
