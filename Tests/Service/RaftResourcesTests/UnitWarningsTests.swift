@@ -4,6 +4,12 @@ import Testing
 @testable import RaftResources
 
 struct UnitWarningsTests {
+    @Test("a compiled program is not decoded as text")
+    func binary() {
+        #expect(UnitWarnings.readText(of: "/bin/sh") == "")
+        #expect(UnitWarnings.readText(of: "/etc/passwd")?.isEmpty == false)
+    }
+
     /// A machine's units and flags, with a substring of each warning that they should cause.
     struct Case: Sendable, CustomTestStringConvertible {
         /// The settings of each unit, separated by ` | `.

@@ -62,10 +62,16 @@ struct ShellAnalysis {
 
     private static func readScript(at path: String, _ mounts: MountTable) -> String? {
         // Looking below an automount would mount a disk that the leader may be using.
-        guard !mounts.isAutomounted(path),
-            (try? FileOwnership(of: path))?.kind == .regular,
-            let start = try? FileUtilities.read(path, atMost: 16)
+        guard !mounts.isAutomounted(path), (try? FileOwnership(of: path))?.kind == .regular
         else { return nil }
+        return textUnlessBinary(of: path)
+    }
+
+    /// Returns the text of a file, which is empty for a compiled program.
+    ///
+    /// A peer reads the service's files every 5 s, and decoding a program would take much longer.
+    static func textUnlessBinary(of path: String) -> String? {
+        guard let start = try? FileUtilities.read(path, atMost: 16) else { return nil }
         return start.contains(0) ? "" : try? FileUtilities.text(of: path, atMost: 1 << 18)
     }
 

@@ -172,7 +172,7 @@ extension UnitWarnings {
     static func readText(of path: String) -> String? {
         // Looking below an automount would mount a disk that the leader may be using.
         guard !MountTable.ofThisMachine.isAutomounted(path) else { return nil }
-        return try? FileUtilities.text(of: path, atMost: 1 << 18)
+        return ShellAnalysis.textUnlessBinary(of: path)
     }
 
     static func readProperties(of unit: String) -> BusValue {
