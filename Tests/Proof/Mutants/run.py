@@ -280,7 +280,7 @@ def arguments():
     parser.add_argument("--with", dest="words", default="", metavar="WORDS", help="only rules that say this")
     parser.add_argument("--count", type=int, metavar="N", help="at most N bugs of each module, none that needs real clusters (random: 20)")
     parser.add_argument("--seed", type=int, default=int(time.time()), help="decides which; printed")
-    parser.add_argument("--results", metavar="FILE", help="write a line for each bug to FILE")
+    parser.add_argument("--results", metavar="FILE", help="add a line for each bug to FILE, and skip those caught there")
     parser.add_argument("--scratch", default=os.path.join(TOP, ".build-mutants"), metavar="DIR")
     asked = parser.parse_args()
     for module in asked.modules:
@@ -295,6 +295,10 @@ def chosen(module, asked, chance):
     if asked.random:
         return mutations(module, chance)
     bugs = [bug for bug in planted(module) if isinstance(bug, Bug) and asked.words in bug.sentence]
+    if asked.results and os.path.exists(asked.results):
+        with open(asked.results, encoding="utf-8") as file:
+            earlier = file.read()
+        bugs = [bug for bug in bugs if f"caught\t{module}\t{bug.sentence}\t" not in earlier]
     if asked.count:
         bugs = [bug for bug in bugs if "EndToEndTests" not in bug.modules]
         bugs = chance.sample(bugs, min(asked.count, len(bugs)))
