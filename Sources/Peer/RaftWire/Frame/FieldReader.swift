@@ -77,14 +77,6 @@ extension FieldReader {
         return number
     }
 
-    /// Reads an integer, or returns `nil` if the field is null.
-    ///
-    /// An absent field is an error.
-    func numberOrNull<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        if let location = self[field], document.isNull(location) { return nil }
-        return try number(field) as Number
-    }
-
     /// Reads a string of comma-separated integers.
     ///
     /// The result is empty if the field is absent or null.

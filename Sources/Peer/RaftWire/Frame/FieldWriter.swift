@@ -26,11 +26,6 @@ struct FieldWriter {
         json.write(value.number, field)
     }
 
-    mutating func writeOrNull(_ value: (some WireNumber)?, _ field: String) throws(WireError) {
-        guard let value else { return json.writeNull(field) }
-        try write(value, field)
-    }
-
     /// Writes an integer, or omits the field if the value is `nil`.
     mutating func writeIfPresent(_ value: (some WireNumber)?, _ field: String) throws(WireError) {
         if let value { try write(value, field) }

@@ -65,20 +65,16 @@ extension RPC {
     ) { fields throws(WireError) in try fields.flagIfPresent("file") ? .vouchForFile : .vouch }
 }
 
-extension ControlReply: ReplyBody {
-    init(_ fields: FieldReader) throws(WireError) {
-        self.init(
-            isAccepted: try fields.flag("accepted"),
-            leader: try fields.numberOrNull("leader"), term: try fields.number("term"),
-            reason: try fields.textIfPresent("reason"))
-        code = try fields.textIfPresent("code").flatMap(RefusalCode.init)
-    }
+extension ControlReply: Report, ReplyBody {
+    static let blank = ControlReply(isAccepted: false, leader: nil, term: .zero)
 
-    func write(to fields: inout FieldWriter) throws(WireError) {
-        fields.write(isAccepted, "accepted")
-        try fields.writeOrNull(leader, "leader")
-        try fields.write(term, "term")
-        fields.writeIfPresent(reason, "reason")
-        fields.writeIfPresent(code?.rawValue, "code")
-    }
+    static let fields: [ReportField<Self>] = [
+        .init("accepted", \.isAccepted, .required),
+        .init("leader", \.leader, .required),
+        .init("term", \.term, .required),
+        .init("reason", \.reason),
+        .init("code", \.code),
+    ]
 }
+
+extension ControlReply.RefusalCode: FieldValue {}

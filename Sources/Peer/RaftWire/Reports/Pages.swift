@@ -78,33 +78,24 @@ package struct LeaderChangePage: Hashable, Sendable {
     }
 }
 
-extension LeaderChange: WireObject {
-    init(_ fields: FieldReader) throws(WireError) {
-        self.init(
-            number: try fields.number("number"), term: try fields.number("term"),
-            leader: try fields.numberOrNull("leader"),
-            cause: try fields.textIfPresent("cause"),
-            text: try fields.text("text"),
-            age: try fields.milliseconds("agoMilliseconds"),
-            beganEarlier: try fields.flagIfPresent("beganEarlier"))
-        hasLeaderGivenWay = try fields.flagIfPresent("gaveWay")
-        handOverReason = try fields.textIfPresent("handOver").flatMap(HandOverReason.init)
-        isAddressOnly = try fields.flagIfPresent("onlyIPs")
-    }
+extension LeaderChange: Report {
+    static let blank = LeaderChange(number: 0, term: .zero, leader: nil, text: "", age: .zero)
 
-    func write(to fields: inout FieldWriter) throws(WireError) {
-        try fields.write(number, "number")
-        try fields.write(term, "term")
-        try fields.writeOrNull(leader, "leader")
-        fields.writeIfPresent(cause, "cause")
-        fields.writeIfSet(hasLeaderGivenWay, "gaveWay")
-        fields.write(text, "text")
-        try fields.write(age, "agoMilliseconds")
-        fields.writeIfSet(beganEarlier, "beganEarlier")
-        fields.writeIfPresent(handOverReason?.rawValue, "handOver")
-        fields.writeIfSet(isAddressOnly, "onlyIPs")
-    }
+    static let fields: [ReportField<Self>] = [
+        .init("number", \.number, .required),
+        .init("term", \.term, .required),
+        .init("leader", \.leader, .required),
+        .init("cause", \.cause),
+        .init("gaveWay", \.hasLeaderGivenWay),
+        .init("text", \.text, .required),
+        .init("agoMilliseconds", \.age, .required),
+        .init("beganEarlier", \.beganEarlier),
+        .init("handOver", \.handOverReason),
+        .init("onlyIPs", \.isAddressOnly),
+    ]
 }
+
+extension LeaderChange.HandOverReason: FieldValue {}
 
 extension RPC {
     static let leaderChanges = RPC(
