@@ -1,6 +1,5 @@
 package import RaftPOSIX
 package import Raft
-internal import RaftConfiguration
 internal import RaftWire
 
 // Collects the input for the cluster's health verdict: the state of each peer after it has probed

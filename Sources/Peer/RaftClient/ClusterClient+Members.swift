@@ -1,4 +1,3 @@
-internal import RaftPOSIX
 package import Raft
 package import RaftConfiguration
 package import RaftWire

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftWire
 
 /// Lets a client ask a distant peer for many pages at once, and puts the pages back in order.

@@ -1,7 +1,6 @@
 package import RaftPOSIX
 package import Raft
 package import RaftConfiguration
-internal import RaftServer
 
 /// The local addresses on which a peer listens, starting with the one that the other peers most
 /// likely send to.

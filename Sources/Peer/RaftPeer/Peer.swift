@@ -3,7 +3,6 @@
 @_exported public import struct Raft.NodeID
 @_exported public import protocol Raft.StateMachine
 @_exported public import struct Raft.Term
-internal import RaftAuthentication
 internal import RaftConfiguration
 internal import RaftHost
 internal import RaftPOSIX

@@ -1,7 +1,6 @@
 import RaftCommandLine
 import RaftConfiguration
 import RaftDaemon
-import RaftPOSIX
 import RaftResources
 
 extension Preflight {

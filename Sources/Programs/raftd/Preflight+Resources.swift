@@ -1,5 +1,4 @@
 import RaftCommandLine
-import RaftConfiguration
 import RaftPOSIX
 import RaftResources
 

@@ -1,7 +1,6 @@
 import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon
-import RaftMembers
 import RaftResources
 
 // Prepares the resources that `--floating-ip` and `--unit` name.

@@ -1,6 +1,5 @@
 internal import RaftPOSIX
 internal import Raft
-internal import RaftConfiguration
 
 /// Chooses the network addresses of a test cluster's peers, and generates the cluster files that
 /// list them.

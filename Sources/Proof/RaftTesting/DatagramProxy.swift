@@ -1,6 +1,5 @@
 internal import RaftPOSIX
 package import Raft
-internal import RaftClient
 internal import RaftWire
 
 /// A simulated network between real peers, which can cut links, drop and delay datagrams, and

@@ -1,6 +1,5 @@
 internal import RaftPOSIX
 package import Raft
-internal import RaftClient
 package import RaftWire
 internal import RaftSafetyChecker
 

@@ -1,9 +1,7 @@
-import Raft
 import RaftClient
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
-import RaftPOSIX
 import RaftTesting
 
 extension Benchmark {

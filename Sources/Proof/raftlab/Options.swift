@@ -1,5 +1,4 @@
 import RaftCommandLine
-import RaftPOSIX
 import Raft
 
 extension Flag {

@@ -1,6 +1,5 @@
 import RaftCommandLine
 import RaftPOSIX
-import Raft
 
 StandardStream.reserveClosedDescriptors()
 SignalPipe.ignoreBrokenPipes()

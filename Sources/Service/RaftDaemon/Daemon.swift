@@ -1,4 +1,3 @@
-internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
 package import Raft

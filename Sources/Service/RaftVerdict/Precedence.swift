@@ -1,5 +1,3 @@
-internal import Raft
-
 extension Finding {
     /// A rule by which other findings explain a finding, which then does not have to be shown.
     ///

@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftClient
-internal import RaftCommandLine
 internal import RaftWire
 
 // Summarizes a verdict in a single line.

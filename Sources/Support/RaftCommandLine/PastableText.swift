@@ -1,5 +1,3 @@
-internal import RaftJSON
-
 extension String {
     /// The text as one argument of a command that a message tells the user to run.
     ///

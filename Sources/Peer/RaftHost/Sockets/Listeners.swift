@@ -1,5 +1,4 @@
 internal import RaftPOSIX
-internal import RaftServer
 internal import RaftWire
 
 /// The unconnected UDP sockets of a peer, one for each listen address, which receive datagrams from

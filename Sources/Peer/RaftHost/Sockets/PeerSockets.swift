@@ -1,7 +1,6 @@
 package import RaftPOSIX
 package import Raft
 internal import RaftServer
-internal import RaftWire
 
 /// All UDP sockets of a peer: a listener on each of its addresses, and a connected socket for each
 /// peer that it sends to.

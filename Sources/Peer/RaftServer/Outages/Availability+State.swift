@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftWire
 
 // What a leader's statement means.

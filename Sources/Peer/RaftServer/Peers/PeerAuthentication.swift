@@ -1,6 +1,5 @@
 internal import RaftAuthentication
 internal import Raft
-internal import RaftWire
 
 /// What the signature of a datagram, or the lack of one, proves about its sender.
 enum SenderProof: Hashable, Sendable {

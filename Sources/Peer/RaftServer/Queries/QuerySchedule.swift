@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftWire
 
 /// Schedules a peer's repeated queries to other machines, which are not part of the Raft algorithm.
 ///

@@ -1,5 +1,4 @@
 package import RaftJSON
-internal import Raft
 
 /// A type that declares each of its fields once, in a table.
 ///

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// One page of the reply to Outages.
 package struct OutagePage: Hashable, Sendable {
     /// The finished outages, newest first, so that a client in a hurry misses only old ones.

@@ -1,9 +1,6 @@
 internal import RaftJSON
-internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftVerdict
-internal import RaftWire
 
 /// A grid that shows what each machine does for each cluster, for `raftctl state --all` and the
 /// start page of `raftctl serve --all`.

@@ -1,10 +1,8 @@
 internal import RaftHTTP
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftPage
 internal import RaftVerdict
-internal import RaftWire
 
 /// Serves the paths of `raftctl serve --all` that combine all clusters, which are `/`, `/state` and
 /// `/metrics`.

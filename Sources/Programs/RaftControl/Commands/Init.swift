@@ -3,8 +3,6 @@ internal import RaftAuthentication
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
-internal import RaftGuard
-internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftVerdict

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftAuthentication
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
@@ -8,7 +7,6 @@ internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftVerdict
-internal import RaftWire
 
 extension Command {
     /// The `raftctl join` command, which sets up or updates this machine from an invitation on

@@ -1,7 +1,6 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftClient
-internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {

@@ -2,7 +2,6 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {

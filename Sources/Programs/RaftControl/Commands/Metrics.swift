@@ -1,6 +1,5 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
-internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftVerdict

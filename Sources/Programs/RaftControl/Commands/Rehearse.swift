@@ -1,10 +1,7 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
-internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
-internal import RaftVerdict
-internal import RaftWire
 
 extension Flag {
     fileprivate static let yes = Flag("--yes", "do not ask first; required without a terminal")

@@ -1,5 +1,4 @@
 internal import RaftCommandLine
-internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration

@@ -1,12 +1,8 @@
-internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
-internal import RaftVerdict
-internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftResources
-internal import RaftWire
 
 extension Flag {
     /// The flag with which `raftctl update` removes a setting, as in `--without check-command`.

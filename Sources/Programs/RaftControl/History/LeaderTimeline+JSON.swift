@@ -2,7 +2,6 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftJSON
-internal import RaftWire
 
 extension LeaderTimeline {
     /// Returns the output of `raftctl history --json`, which is an array with an object for each

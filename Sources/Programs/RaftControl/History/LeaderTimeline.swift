@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftClient
-internal import RaftWire
 
 /// The history of a cluster's leaders, merged from the leader changes that each peer remembers.
 ///

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftClient
 internal import RaftCommandLine
 internal import RaftJSON
 internal import RaftVerdict

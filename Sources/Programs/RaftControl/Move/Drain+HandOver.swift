@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
-internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftVerdict
 internal import RaftWire

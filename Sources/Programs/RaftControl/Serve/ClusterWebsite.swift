@@ -1,6 +1,4 @@
-internal import RaftAuthentication
 internal import RaftHTTP
-internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
-internal import RaftConfiguration
 internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftResources

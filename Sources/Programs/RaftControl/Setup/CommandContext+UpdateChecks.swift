@@ -5,7 +5,6 @@ internal import RaftConfiguration
 internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftResources
-internal import RaftVerdict
 internal import RaftWire
 
 extension CommandContext {

@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 internal import RaftPOSIX
 
 // The setup commands run programs such as `systemctl` as a unit would.

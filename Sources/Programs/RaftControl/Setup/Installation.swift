@@ -1,8 +1,6 @@
 internal import Raft
-internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftConfiguration
-internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftStorage

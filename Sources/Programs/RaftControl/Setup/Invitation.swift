@@ -2,7 +2,6 @@ internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftJSON
-internal import RaftPOSIX
 internal import RaftText
 
 /// The configuration that all machines of a cluster share: the cluster file, the key file and the

@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 internal import RaftStoreClient
 internal import RaftPOSIX
 internal import Raft

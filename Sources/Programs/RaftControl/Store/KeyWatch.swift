@@ -1,4 +1,3 @@
-internal import RaftClient
 internal import Raft
 internal import RaftJSON
 internal import RaftStore

@@ -1,5 +1,3 @@
-internal import Raft
-
 // The creation of a cluster, and the faults that could lead to a second one.
 extension MembershipChangeOperator {
     /// Waits until the new cluster has saved its first membership record.

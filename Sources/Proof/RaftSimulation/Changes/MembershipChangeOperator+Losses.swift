@@ -1,7 +1,4 @@
-internal import Raft
 internal import RaftServer
-internal import RaftService
-internal import RaftWire
 
 // The membership changes that are forced by lost machines and disks.
 extension MembershipChangeOperator {

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftServer
 internal import RaftService
-internal import RaftWire
 
 // Chains of four or five precisely timed faults, which independent random faults would hardly ever
 // form. Each chain confronts an old disk, an old election or an old leader with a new membership

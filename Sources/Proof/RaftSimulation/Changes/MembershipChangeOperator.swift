@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftWire
 
 /// A simulation driver that makes random membership changes amid faults, as carelessly as the
 /// manual allows.

@@ -2,7 +2,6 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 internal import RaftService
-internal import RaftWire
 
 /// Checks that a paused leader begins a hand-over only for a reason in `raftctl pause --help`.
 ///

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftServer
 
 /// Checks that a peer does not mistake the reply to its own query for a forgery.

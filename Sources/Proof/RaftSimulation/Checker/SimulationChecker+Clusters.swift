@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftSafetyChecker
 internal import RaftServer
-internal import RaftWire
 
 // Every bootstrap and every recovery creates a new cluster (see `TrackedCluster`). This extension
 // tracks which cluster each machine belongs to, and checks that each new cluster was allowed to

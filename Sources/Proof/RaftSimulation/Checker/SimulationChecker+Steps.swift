@@ -3,7 +3,6 @@ internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftSafetyChecker
-internal import RaftWire
 
 // These checks run after each step of a peer, and whenever a daemon or its command starts or ends.
 extension SimulationChecker {

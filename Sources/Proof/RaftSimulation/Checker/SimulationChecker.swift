@@ -3,7 +3,6 @@ internal import RaftCommandLine
 internal import RaftService
 internal import RaftGuard
 internal import RaftServer
-internal import RaftStore
 internal import RaftSafetyChecker
 
 /// Watches everything that happens in a simulation run, and checks Raft's guarantees (§5.2, Figure

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftServer
 internal import RaftStore
 internal import RaftSafetyChecker
 

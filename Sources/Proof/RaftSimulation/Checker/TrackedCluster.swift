@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftSafetyChecker
-internal import RaftWire
 
 /// The checkers' state for one cluster, which begins with a bootstrap or a recovery and has its own
 /// cluster id.

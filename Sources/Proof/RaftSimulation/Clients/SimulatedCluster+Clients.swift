@@ -1,5 +1,3 @@
-internal import Raft
-internal import RaftStore
 internal import RaftSafetyChecker
 internal import RaftStoreHTTP
 

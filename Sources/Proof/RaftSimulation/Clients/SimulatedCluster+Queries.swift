@@ -1,6 +1,5 @@
 internal import RaftAuthentication
 internal import Raft
-internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 internal import RaftService

@@ -2,7 +2,6 @@ internal import RaftHTTP
 internal import RaftService
 internal import Raft
 internal import RaftServer
-internal import RaftStore
 internal import RaftSafetyChecker
 internal import RaftStoreHTTP
 

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftGuard
 internal import RaftService
 

@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftServer
-internal import RaftSafetyChecker
 
 // An operator can replace a machine's disk, and can make a peer reload its cluster file and key
 // file.

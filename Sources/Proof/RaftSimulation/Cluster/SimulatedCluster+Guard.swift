@@ -1,7 +1,5 @@
 internal import Raft
 internal import RaftGuard
-internal import RaftServer
-internal import RaftService
 
 // The guard is a separate process that runs the service for the daemon, and that briefly outlives
 // the daemon. This file simulates the guard's side of their connection.

@@ -1,6 +1,4 @@
-internal import Raft
 internal import RaftService
-internal import RaftServer
 
 // The hook is a program that the daemon runs whenever the leader changes.
 extension SimulatedCluster {

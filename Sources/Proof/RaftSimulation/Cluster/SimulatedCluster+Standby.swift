@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftGuard
 internal import RaftHTTP
 internal import RaftServer
 internal import RaftService

@@ -2,8 +2,6 @@ internal import Raft
 internal import RaftGuard
 internal import RaftService
 internal import RaftServer
-internal import RaftSafetyChecker
-internal import RaftWire
 
 extension SimulatedCluster {
     /// Adds an input to a daemon's event loop, and runs the loop on all pending inputs.

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftService
 internal import RaftGuard
-internal import RaftServer
 
 /// A deterministic simulation of a whole cluster, which runs on one thread and in simulated time.
 ///

@@ -1,5 +1,3 @@
-internal import Raft
-
 /// The test of `raftsim --combined`: giving way must never make things worse.
 ///
 /// Two clusters go through the same `FaultCombination`. In one of them no leader gives way. The

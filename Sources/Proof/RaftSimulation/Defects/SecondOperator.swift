@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftVerdict
 
 /// A person who begins a migration while somebody else's `raftctl drain` is still running.

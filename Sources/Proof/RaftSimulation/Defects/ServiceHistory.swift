@@ -1,5 +1,3 @@
-internal import Raft
-
 /// What has really happened to the service, whatever the peers believe.
 ///
 /// A *run* lasts from one start of the service's process, or from the takeover by a standby, until

@@ -1,6 +1,4 @@
 internal import Raft
-internal import RaftClient
-internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 

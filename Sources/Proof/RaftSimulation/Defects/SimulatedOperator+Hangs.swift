@@ -1,9 +1,7 @@
 internal import Raft
 internal import RaftGuard
-internal import RaftServer
 internal import RaftService
 internal import RaftVerdict
-internal import RaftWire
 
 extension Settings {
     /// Returns the settings for a calm cluster that prefers its first machine, and checks its

@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftGuard
-internal import RaftService
 internal import RaftWire
 
 // A test of `raftsim --defects --resources`. If systemd falls silent, the service must move

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftService
-internal import RaftServer
 
 /// A tutorial about Raft that consists of one or more recorded runs and a narration that explains
 /// them.

@@ -1,4 +1,3 @@
-internal import RaftAuthentication
 internal import RaftService
 internal import Raft
 internal import RaftGuard

@@ -1,6 +1,4 @@
 internal import Raft
-internal import RaftGuard
-internal import RaftServer
 internal import RaftService
 internal import RaftWire
 

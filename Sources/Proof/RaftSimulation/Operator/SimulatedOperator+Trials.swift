@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 internal import RaftService

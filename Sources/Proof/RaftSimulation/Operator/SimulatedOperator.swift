@@ -1,5 +1,3 @@
-internal import Raft
-
 /// A simulation driver that injects realistic faults into a cluster, then heals the cluster and
 /// checks that it recovers.
 ///

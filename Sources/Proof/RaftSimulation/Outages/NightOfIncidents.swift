@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftGuard
-internal import RaftServer
 internal import RaftService
 internal import RaftWire
 

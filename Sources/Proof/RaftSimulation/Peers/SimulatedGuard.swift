@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftGuard
 
 /// A simulated guard process, which runs the service for a daemon and stops it before the lease

@@ -1,5 +1,4 @@
 internal import RaftPOSIX
-internal import Raft
 internal import RaftGuard
 
 /// The orphaned processes that `raftd` has adopted as a subreaper.

@@ -2,7 +2,6 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 internal import RaftResources
-internal import RaftServer
 internal import RaftService
 
 /// Starts the guard process and communicates with it, on behalf of `raftd`.

@@ -1,6 +1,5 @@
 internal import RaftPOSIX
 internal import Raft
-internal import RaftConfiguration
 internal import RaftGuard
 internal import RaftHost
 internal import RaftServer

@@ -1,6 +1,5 @@
 internal import Raft
 internal import RaftGuard
-internal import RaftServer
 
 extension LeaderCommand {
     /// Tells the guard process whether a passing health check may end the service's start-up grace

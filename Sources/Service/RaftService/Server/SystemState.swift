@@ -1,5 +1,3 @@
-internal import Raft
-
 /// Whether the machine is booting, running or shutting down.
 ///
 /// The names are those that `systemctl is-system-running` prints.

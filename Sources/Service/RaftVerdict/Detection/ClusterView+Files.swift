@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftAuthentication
 package import RaftClient
 package import RaftConfiguration

@@ -1,4 +1,3 @@
-internal import Raft
 package import RaftClient
 internal import RaftWire
 

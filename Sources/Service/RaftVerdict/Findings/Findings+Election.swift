@@ -1,6 +1,4 @@
-internal import Raft
 internal import RaftClient
-internal import RaftCommandLine
 internal import RaftWire
 
 // The findings that explain why no peer leads and holds the lease.

@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 package import Raft
 package import RaftClient
 internal import RaftWire

@@ -1,7 +1,6 @@
 internal import RaftCommandLine
 package import Raft
 package import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 // The findings about peers that do not answer the client.

@@ -1,5 +1,4 @@
 internal import RaftCommandLine
-internal import RaftClient
 package import RaftWire
 
 extension CommandReport {

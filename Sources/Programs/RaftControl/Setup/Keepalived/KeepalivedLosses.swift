@@ -1,6 +1,4 @@
-internal import RaftCommandLine
 internal import RaftJSON
-internal import RaftPOSIX
 internal import RaftResources
 
 /// What would end with keepalived if a cluster took its place.

@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftResources

@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftResources
 internal import RaftVerdict

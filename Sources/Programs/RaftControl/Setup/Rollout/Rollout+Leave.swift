@@ -1,4 +1,3 @@
-internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration

@@ -2,7 +2,6 @@ internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
-internal import RaftPOSIX
 internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire

@@ -1,4 +1,3 @@
-internal import RaftCommandLine
 internal import RaftPOSIX
 
 /// Reads from a unit's commands what they say about containers.
