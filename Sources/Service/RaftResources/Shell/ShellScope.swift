@@ -92,5 +92,5 @@ struct ShellScope {
 }
 
 extension Character {
-    fileprivate var isPartOfVariableName: Bool { isLetter || isNumber || self == "_" }
+    var isPartOfVariableName: Bool { isLetter || isNumber || self == "_" }
 }

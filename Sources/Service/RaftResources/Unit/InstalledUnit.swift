@@ -42,8 +42,7 @@ package struct InstalledUnit: Hashable, Sendable {
             let calls: [BusCall] = [
                 .listUnits([given]), .getProperty("ControlGroup"), .getProperties(of: given),
             ]
-            let limit = Instant.now + SystemdConnection.timeout
-            return try SystemdConnection().sendAndWait(calls, until: limit).map { $0.body[0] }
+            return try SystemdConnection().sendAndWait(calls).map { $0.body[0] }
         }
         let entry = replies[0][0]
         let rootGroup = Self.cgroupMountPoint + replies[1].text

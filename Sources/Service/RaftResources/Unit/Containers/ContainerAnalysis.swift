@@ -57,8 +57,8 @@ struct ContainerAnalysis {
         let found = programs.compactMap(DockerCommand.init).filter { !$0.endsContainer }
         commands += found
         // `ExecStartPre=docker start db` only makes sure that another service runs.
-        claims += found.filter { key == "ExecStart" ? $0.startsContainer : $0.action == .run }
-            .flatMap { $0.claims(areCertain: false, readFile: readFile) }
+        let own = found.filter { key == "ExecStart" ? $0.startsContainer : $0.action == .run }
+        claims += claims(of: own, areCertain: false)
         // In `docker run migrate; exec server`, the container only prepares the service.
         let endsInServer = programs.last.map { !$0.isWrapped && DockerCommand($0) == nil }
         let isService = key == "ExecStart" && endsInServer == false
@@ -77,13 +77,13 @@ struct ContainerAnalysis {
     private mutating func readStopCommands(_ programs: [SimpleCommand], areCertain: Bool) {
         let found = programs.compactMap(DockerCommand.init)
         // A container that is stopped and started again, such as a proxy, is meant to go on.
-        let restarted = found.filter(\.startsContainer).flatMap {
-            $0.claims(areCertain: areCertain, readFile: readFile)
-        }
-        claims += found.filter(\.endsContainer).flatMap {
-            $0.claims(areCertain: areCertain, readFile: readFile)
-        }
-        .filter { !restarted.contains($0) }
+        let restarted = claims(of: found.filter(\.startsContainer), areCertain: areCertain)
+        let ended = claims(of: found.filter(\.endsContainer), areCertain: areCertain)
+        claims += ended.filter { !restarted.contains($0) }
+    }
+
+    private func claims(of commands: [DockerCommand], areCertain: Bool) -> [ContainerClaim] {
+        commands.flatMap { $0.claims(areCertain: areCertain, readFile: readFile) }
     }
 
     /// Whether the service is a container that only a cleanup could end in an emergency.

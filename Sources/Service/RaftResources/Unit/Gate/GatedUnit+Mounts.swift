@@ -16,9 +16,7 @@ extension GatedUnit {
 
     /// The name of the setting that puts another file system over the gate or its programs.
     var settingThatCoversGate: String? {
-        let bound = ["BindPaths", "BindReadOnlyPaths"].flatMap { settings[$0].list }.map {
-            $0[1].text
-        }
+        let bound = settings.bindTargets
         let isGateBound = bound.contains(where: gate.path.isAtOrBelow)
         let emptied = settings["TemporaryFileSystem"].list.map { $0[0].text }
         if !isGateBound, emptied.contains(where: gate.path.isAtOrBelow) {

@@ -8,10 +8,7 @@ extension GatedUnit {
         if let problem = Self.description(ofLoadState: settings["LoadState"].text) {
             return "\(gate.unit) \(problem)"
         }
-        if let setting = settingThatShutsGate {
-            return "\(setting) keeps its gate shut"
-        }
-        return nil
+        return settingThatShutsGate.map { "\($0) keeps its gate shut" }
     }
 
     static func description(ofLoadState state: String) -> String? {

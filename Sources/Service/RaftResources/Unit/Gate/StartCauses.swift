@@ -17,8 +17,7 @@ package enum StartCauses {
     package static func units(starting unit: UnitName) throws -> [String] {
         let systemd = try SystemdConnection()
         return try units(starting: unit.description) { name in
-            let limit = Instant.now + SystemdConnection.timeout
-            let reply = try systemd.sendAndWait([.getProperties(ofAnyUnit: name)], until: limit)[0]
+            let reply = try systemd.sendAndWait([.getProperties(ofAnyUnit: name)])[0]
             guard reply.kind == .reply else {
                 throw ResourceError("systemd cannot describe \(name): \(reply.body[0].text)")
             }

@@ -59,6 +59,11 @@ extension UnitSettings {
         } + self["TemporaryFileSystem"].list.map { $0[0].text }
     }
 
+    /// The paths at which the unit sees a bind mount.
+    var bindTargets: [String] {
+        ["BindPaths", "BindReadOnlyPaths"].flatMap { self[$0].list }.map { $0[1].text }
+    }
+
     /// Returns whether one of the unit's private mounts may cover this path.
     ///
     /// If so, the unit may see a different file there than the rest of the machine does.
@@ -67,8 +72,6 @@ extension UnitSettings {
         let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {
             self[$0].list
         }
-        let bindTargets = ["BindPaths", "BindReadOnlyPaths"].flatMap { self[$0].list }
-            .map { $0[1].text }
         return roots.contains { !$0.isEmpty } || images.contains { !$0.isEmpty }
             || bindTargets.contains(where: path.isAtOrBelow)
     }

@@ -67,7 +67,9 @@ final class SystemdConnection {
 
     /// Sends method calls, and blocks until all of their replies have arrived or `limit` is
     /// reached.
-    func sendAndWait(_ calls: [BusCall], until limit: Instant) throws(SystemError) -> [BusMessage] {
+    func sendAndWait(_ calls: [BusCall], until limit: Instant = .now + timeout)
+        throws(SystemError) -> [BusMessage]
+    {
         queue(calls)
         var replies = try sendAndReceive().filter { $0.kind != .signal }
         while replies.count < calls.count {
@@ -79,6 +81,11 @@ final class SystemdConnection {
         }
         return replies
     }
+
+    /// Makes one call on a new connection, and returns an empty list if systemd does not reply.
+    static func value(of call: BusCall) -> BusValue {
+        (try? SystemdConnection().sendAndWait([call]))?.first?.body[0] ?? .list([])
+    }
 }
 
 // The method calls that are documented in `org.freedesktop.systemd1(5)`.
@@ -88,46 +95,48 @@ extension BusCall {
 
     /// Returns a call of a method of systemd's `Manager` interface, with string arguments.
     static func managerMethodCall(_ member: String, _ texts: String...) -> BusCall {
-        BusCall(
-            path: root, interface: "\(prefix).Manager", member: member,
-            arguments: texts.map(BusValue.text))
+        managerMethodCall(member, arguments: texts.map(BusValue.text))
+    }
+
+    private static func managerMethodCall(_ member: String, arguments: [BusValue]) -> BusCall {
+        BusCall(path: root, interface: "\(prefix).Manager", member: member, arguments: arguments)
     }
 
     /// Returns the call that reads the states and jobs of the given units as one consistent
     /// snapshot.
     static func listUnits(_ units: [UnitName]) -> BusCall {
-        BusCall(
-            path: root, interface: "\(prefix).Manager", member: "ListUnitsByNames",
-            arguments: [.list(units.map { .text("\($0)") })])
+        managerMethodCall("ListUnitsByNames", arguments: [.list(units.map { .text("\($0)") })])
     }
 
     static var listFailedSockets: BusCall {
-        BusCall(
-            path: root, interface: "\(prefix).Manager", member: "ListUnitsByPatterns",
+        managerMethodCall(
+            "ListUnitsByPatterns",
             arguments: [.list([.text("failed")]), .list([.text("*.socket")])])
     }
 
     /// Returns the call that lists the sockets, timers and paths that start the given unit.
     static func listUnits(triggering unit: UnitName) -> BusCall {
-        getUnitProperty("TriggeredBy", at: unit.objectPath)
+        getProperty("TriggeredBy", at: unit.objectPath)
     }
 
     static var listJobs: BusCall { managerMethodCall("ListJobs") }
 
     /// The call that reads the name of the unit in which this process runs.
-    static var ownUnitName: BusCall { getUnitProperty("Id", at: "self".unitObjectPath) }
+    static var ownUnitName: BusCall { getProperty("Id", at: "self".unitObjectPath) }
 
     /// Returns a D-Bus call that lists the units ordered after the given unit.
     ///
     /// systemd stops those units first.
     static func listUnitsOrdered(after unit: UnitName) -> BusCall {
-        getUnitProperty("Before", at: unit.objectPath)
+        getProperty("Before", at: unit.objectPath)
     }
 
-    private static func getUnitProperty(_ name: String, at path: String) -> BusCall {
+    private static func getProperty(_ name: String, at path: String, in interface: String = "Unit")
+        -> BusCall
+    {
         BusCall(
             path: path, interface: "org.freedesktop.DBus.Properties", member: "Get",
-            arguments: [.text("\(prefix).Unit"), .text(name)])
+            arguments: [.text("\(prefix).\(interface)"), .text(name)])
     }
 
     /// Returns the call that reads all properties of a service.
@@ -138,18 +147,14 @@ extension BusCall {
     static func getProperties(ofAnyUnit unit: String) -> BusCall {
         BusCall(
             path: unit.unitObjectPath, interface: "org.freedesktop.DBus.Properties",
-            member: "GetAll",
-            arguments: [.text("")])
+            member: "GetAll", arguments: [.text("")])
     }
 
     /// Returns the call that reads one property of a service, or of systemd itself if `unit` is
     /// `nil`.
     static func getProperty(_ name: String, of unit: UnitName? = nil) -> BusCall {
-        let unitInterface = name == "BindsTo" ? "Unit" : "Service"
-        return BusCall(
-            path: unit?.objectPath ?? root, interface: "org.freedesktop.DBus.Properties",
-            member: "Get",
-            arguments: [.text("\(prefix).\(unit == nil ? "Manager" : unitInterface)"), .text(name)])
+        guard let unit else { return getProperty(name, at: root, in: "Manager") }
+        return getProperty(name, at: unit.objectPath, in: name == "BindsTo" ? "Unit" : "Service")
     }
 }
 

@@ -112,8 +112,8 @@ struct ShellCommandParser {
     /// form.
     @discardableResult
     mutating func recordAssignment(_ word: String) -> Bool {
-        let name = word.prefix(while: \.isPartOfVariableName)
-        guard !name.isEmpty, word.dropFirst(name.count).first == "=" else { return false }
+        guard ShellScope.isAssignment(word) else { return false }
+        let name = word.prefix { $0 != "=" }
         variables[String(name)] = String(word.dropFirst(name.count + 1))
         return true
     }
@@ -198,8 +198,4 @@ struct ShellCommandParser {
         endWord()
         return commands
     }
-}
-
-extension Character {
-    fileprivate var isPartOfVariableName: Bool { isLetter || isNumber || self == "_" }
 }

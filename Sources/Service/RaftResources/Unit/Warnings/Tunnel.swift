@@ -98,9 +98,7 @@ extension Tunnel {
     }
 
     private static func readActiveUnits() -> [String] {
-        let replies = try? SystemdConnection().sendAndWait(
-            [.managerMethodCall("ListUnits")], until: .now + SystemdConnection.timeout)
-        let entries = replies?.first?.body[0].list ?? []
+        let entries = SystemdConnection.value(of: .managerMethodCall("ListUnits")).list
         return entries.filter { $0[3].text == "active" }.map { $0[0].text }.sorted()
     }
 }

@@ -176,9 +176,6 @@ extension UnitWarnings {
     }
 
     static func readProperties(of unit: String) -> BusValue {
-        let call = BusCall.getProperties(ofAnyUnit: unit)
-        let replies = try? SystemdConnection().sendAndWait(
-            [call], until: .now + SystemdConnection.timeout)
-        return replies?.first?.body[0] ?? .list([])
+        SystemdConnection.value(of: .getProperties(ofAnyUnit: unit))
     }
 }
