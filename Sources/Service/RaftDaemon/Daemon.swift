@@ -155,11 +155,7 @@ package struct Daemon: ~Copyable {
                 level: options.logLevel(under: configuration), format: options.logFormat,
                 copyPath: options.logCopyPath),
             storeDriver: storeDriver, networkWatch: network, cloneWatch: cloneWatch)
-        host.serviceWatch = ServiceStartabilityWatch(
-            program: options.guardOptions.command.first,
-            units: options.guardOptions.units, cleanup: options.guardOptions.cleanup,
-            cluster: configuration.cluster, directory: options.directory,
-            processes: options.processesSeenByCheck, rootScripts: options.rootScripts)
+        host.serviceWatch = ServiceStartabilityWatch(options, cluster: configuration.cluster)
         if options.watchesConfiguration {
             host.settingsReader = SettingsReader(
                 watching: SettingsFiles.Contents(
@@ -195,7 +191,7 @@ extension DaemonOptions {
     }
 
     /// This peer's processes as the health check sees them, or `nil` if there is no check.
-    fileprivate var processesSeenByCheck: PeerProcesses? {
+    var processesSeenByCheck: PeerProcesses? {
         guardOptions.check.map {
             PeerProcesses(
                 check: $0, user: ProcessID.isRoot ? "root" : Environment.inherited["USER"] ?? "",
@@ -205,7 +201,7 @@ extension DaemonOptions {
     }
 
     /// The check, the hook and the cleanup, or `nil` if none of them runs as root.
-    fileprivate var rootScripts: RootScripts? {
+    var rootScripts: RootScripts? {
         let commands = [guardOptions.check, onChange, guardOptions.cleanup].compactMap(\.self)
         guard ProcessID.isRoot, !commands.isEmpty else { return nil }
         return RootScripts(

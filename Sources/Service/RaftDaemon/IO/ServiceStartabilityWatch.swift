@@ -27,25 +27,9 @@ struct ServiceStartabilityWatch {
     /// Creates an inactive watch, for a peer without a service.
     init() {}
 
-    /// Creates a watch that checks the executable `program`, or the systemd `units` if there is no
-    /// program.
-    ///
-    /// `processes` is `nil` unless the service has a health check, which must not find them.
-    /// `rootScripts` is `nil` unless the peer runs as root and has a script.
-    init(
-        program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
-        directory: String, processes: PeerProcesses? = nil, rootScripts: RootScripts? = nil
-    ) {
-        // Checking a path under an automount would mount a disk that the leader may be using.
-        let program = program.flatMap { MountTable.ofThisMachine.isAutomounted($0) ? nil : $0 }
-        guard program != nil || !units.isEmpty || processes != nil || rootScripts != nil else {
-            return
-        }
-        inspector = ServiceInspector(
-            program: program, units: units, cleanup: cleanup, cluster: cluster, directory: directory
-        )
-        inspector?.processes = processes
-        inspector?.rootScripts = rootScripts
+    /// Creates a watch that checks the service's command or units, and the peer's scripts.
+    init(_ options: DaemonOptions, cluster: String) {
+        inspector = ServiceInspector(options, cluster: cluster)
     }
 
     /// Periodically checks in the background whether the service could start, and returns the
@@ -89,9 +73,9 @@ private struct ServiceInspector: Sendable {
 
     private var units: [GatedUnit] = []
     private var leavesContainer = false
-    var processes: PeerProcesses?
+    private let processes: PeerProcesses?
     private var checkFindsPeer = false
-    var rootScripts: RootScripts?
+    private let rootScripts: RootScripts?
     private var exposedScript: String?
     private let accounts = AccountCache()
     private var disproved: DisprovedDoubtsFile
@@ -122,16 +106,22 @@ private struct ServiceInspector: Sendable {
         "/usr/local/lib/systemd/system",
     ]
 
-    init(
-        program: String?, units: [InstalledUnit], cleanup: String?, cluster: String,
-        directory: String
-    ) {
-        self.program = program
+    /// Returns `nil` if there is nothing to inspect.
+    init?(_ options: DaemonOptions, cluster: String) {
+        // Checking a path under an automount would mount a disk that the leader may be using.
+        program = options.guardOptions.command.first.flatMap {
+            MountTable.ofThisMachine.isAutomounted($0) ? nil : $0
+        }
+        installedUnits = options.guardOptions.units
+        processes = options.processesSeenByCheck
+        rootScripts = options.rootScripts
+        if program == nil, installedUnits.isEmpty, processes == nil, rootScripts == nil {
+            return nil
+        }
         self.cluster = cluster
-        self.cleanup = cleanup
-        installedUnits = units
-        unitNames = units.map(\.name)
-        disproved = DisprovedDoubtsFile(in: directory)
+        cleanup = options.guardOptions.cleanup
+        unitNames = installedUnits.map(\.name)
+        disproved = DisprovedDoubtsFile(in: options.directory)
         dropIns = unitNames.map { UnitGate($0, cluster: cluster).dropInPath }.filter(
             FileUtilities.exists)
     }
