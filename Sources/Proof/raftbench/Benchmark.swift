@@ -24,9 +24,6 @@ struct Benchmark: Sendable {
     /// A benchmark that takes a peer down needs three, so that a majority remains.
     var minimumPeers: UInt64 = 1
 
-    /// The signals that the user can choose with `--signal` to take the leader down.
-    var signals: [Signal] = []
-
     /// The function that runs the benchmark and returns its results.
     let measure: @Sendable (Options, ProgressIndicator) throws -> [Report]
 }
@@ -64,9 +61,8 @@ extension Flag {
         "--election-timeout", .required("TIME"),
         "use the timing that raftctl init writes for TIME, such as 3s (default 300ms)")
 
-    static func signalFlag(choices signals: [Signal]) -> Flag {
-        Flag("--signal", .choice(signals.map(\.shortName)), "which signal to send (default KILL)")
-    }
+    static let signal = Flag(
+        "--signal", .choice(Signal.choices.map(\.shortName)), "which signal to send (default KILL)")
 }
 
 let syntax = ProgramSyntax(
@@ -89,6 +85,9 @@ let syntax = ProgramSyntax(
     examples: ["raftbench failover --peers 5 --rounds 200 --signal KILL"])
 
 extension Signal {
+    /// The signals that `--signal` can send to the leader.
+    static let choices: [Signal] = [.kill, .terminate, .stop]
+
     /// The signal's name without the `SIG` prefix, or its number if no benchmark sends this signal.
     var shortName: String {
         let names: [Signal: String] = [.kill: "KILL", .stop: "STOP", .terminate: "TERM"]

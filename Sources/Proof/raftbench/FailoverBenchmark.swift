@@ -16,16 +16,15 @@ extension Benchmark {
                 that one says so. KILL is a crash, TERM a clean stop, STOP a silent host.
                 """,
             flags: [
-                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .deaf, .compare,
-                .against, .keys,
-                .memory, .withGuard, .electionTimeout,
+                .rounds, .signal, .deaf, .compare, .against, .keys, .memory, .withGuard,
+                .electionTimeout,
             ],
             examples: [
                 "raftbench failover --peers 5 --rounds 200 --signal KILL",
                 "raftbench failover --rounds 100 --signal STOP --compare",
                 "raftbench failover --against ../before/raftd",
             ]),
-        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: FailoverBenchmark.measure)
+        minimumPeers: 3, measure: FailoverBenchmark.measure)
 
     static let service = Benchmark(
         syntax: CommandSyntax(
@@ -34,15 +33,11 @@ extension Benchmark {
                 Measures from a signal to the leader until the command that it guards has
                 started elsewhere; the command itself exits at once.
                 """,
-            flags: [
-                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .deaf, .withGuard,
-                .against,
-                .electionTimeout,
-            ],
+            flags: [.rounds, .signal, .deaf, .withGuard, .against, .electionTimeout],
             examples: [
                 "raftbench service --signal TERM", "raftbench service --signal STOP --with-guard",
             ]),
-        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: FailoverBenchmark.measure)
+        minimumPeers: 3, measure: FailoverBenchmark.measure)
 }
 
 /// Repeatedly takes the leader down, and measures how long it takes until another peer leads or

@@ -36,7 +36,7 @@ struct Options {
         self.benchmark = benchmark
         peers = try arguments.integerValue(of: .peers, in: benchmark.minimumPeers...101, default: 3)
         rounds = try arguments.integerValue(of: .rounds, in: 1...100_000, default: 50)
-        fault = try arguments.selectedFault(among: benchmark.signals)
+        fault = try arguments.selectedFault()
         isJSON = arguments.has(.json)
         variants =
             [ClusterVariant()] + (arguments.has(.compare) ? [ClusterVariant(isProbing: false)] : [])
@@ -79,17 +79,15 @@ extension ParsedArguments {
         try number(flag, in: range).map { Int($0) } ?? fallback
     }
 
-    fileprivate func selectedFault(among signals: [Signal]) throws(UsageError) -> LeaderFault {
-        let flag = Flag.signalFlag(choices: signals)
+    fileprivate func selectedFault() throws(UsageError) -> LeaderFault {
         if has(.deaf) {
-            guard has(flag) || has(.withGuard) else { return .incomingTrafficLoss }
+            guard has(.signal) || has(.withGuard) else { return .incomingTrafficLoss }
             throw UsageError("--deaf sends no signal: leave out --signal and --with-guard")
         }
-        guard let text = value(flag) else { return .signal(.kill, withGuard: has(.withGuard)) }
-        guard let signal = signals.first(where: { $0.shortName == text }) else {
-            throw invalidValueError(
-                for: flag, expected: "one of " + signals.map(\.shortName).joined(separator: ", "),
-                found: text)
+        guard let text = value(.signal) else { return .signal(.kill, withGuard: has(.withGuard)) }
+        guard let signal = Signal.choices.first(where: { $0.shortName == text }) else {
+            let names = Signal.choices.map(\.shortName).joined(separator: ", ")
+            throw invalidValueError(for: .signal, expected: "one of \(names)", found: text)
         }
         return .signal(signal, withGuard: has(.withGuard))
     }

@@ -17,14 +17,12 @@ extension Benchmark {
                 process took to end. For comparison, it measures what the command service does.
                 It needs java 17 or later, with its compiler.
                 """,
-            flags: [
-                .rounds, .signalFlag(choices: [.kill, .terminate, .stop]), .withGuard, .megabytes,
-            ],
+            flags: [.rounds, .signal, .withGuard, .megabytes],
             examples: [
                 "raftbench standby --rounds 10 --megabytes 300",
                 "raftbench standby --rounds 10 --signal STOP --with-guard",
             ]),
-        minimumPeers: 3, signals: [.kill, .terminate, .stop], measure: StandbyBenchmark.measure)
+        minimumPeers: 3, measure: StandbyBenchmark.measure)
 }
 
 /// Measures how long a Java service is unavailable to its clients after the leader fails, for
