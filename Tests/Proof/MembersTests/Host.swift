@@ -56,7 +56,7 @@ final class Host {
     var lacksDiskID: Bool {
         get { directory.id == nil }
         set {
-            let id = newValue ? nil : directory.id ?? fixture.cluster.newDiskID(at: index)
+            let id = newValue ? nil : directory.id ?? fixture.cluster.newDiskID()
             fixture.cluster.peers[index].disk.id = id
         }
     }

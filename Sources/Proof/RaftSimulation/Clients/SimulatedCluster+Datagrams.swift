@@ -174,7 +174,7 @@ extension SimulatedCluster {
 extension Instant {
     /// Creates a client's clock reading from the true simulation time, because clients' clocks do
     /// not drift.
-    fileprivate init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
+    init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
 }
 
 extension SimulatedClient.Operation {

@@ -19,7 +19,7 @@ extension SimulatedCluster {
     /// Replaces a machine's disk with an empty one while its daemon is down.
     mutating func replaceDisk(of index: Int) {
         peers[index].disk = SimulatedDisk()
-        peers[index].disk.id = newDiskID(at: index)
+        peers[index].disk.id = newDiskID()
         checker.recordDiskReplacement(of: index, peers[index].id, upTo: highestTerm)
         record(.wiped, at: index)
     }

@@ -45,7 +45,7 @@ extension SimulatedCluster {
         let index = peers.count
         let clock = makeClock()
         var disk = SimulatedDisk()
-        disk.id = newDiskID(at: index)
+        disk.id = newDiskID()
         let loop = EventLoop(makeServer(id, at: index, clock, disk, file))
         peers.append(
             SimulatedPeer(

@@ -107,10 +107,8 @@ extension SimulatedCluster {
                 if !ignoresSignal, !cluster.peers[index].unit.ignoresStop {
                     cluster.endUnitProcesses(at: index)
                 }
-                let job = cluster.peers[index].unit.job
-                cluster.scheduleSystemdStep(at: index, after: 3_000_000) {
-                    if $0.peers[index].unit.job == job { $0.endUnitProcesses(at: index) }
-                }
+                let kill = cluster.stepOfCurrentJob(at: index) { $0.endUnitProcesses(at: index) }
+                cluster.scheduleSystemdStep(at: index, after: 3_000_000, kill)
                 cluster.waitForUnitProcessesToEnd(at: index)
             }
         case (.start, _), (.stop, .inactive), (.stopIgnoringOrder, _), (.queryStatus, _),
@@ -129,19 +127,21 @@ extension SimulatedCluster {
         peers[index].unit.job += 1
         for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
+        let delay = duration.microseconds + randomSystemdDelay()
+        scheduleSystemdStep(at: index, after: delay, stepOfCurrentJob(at: index, step))
+    }
+
+    /// Returns an action that runs `step`, unless the unit has moved on to another job by then.
+    private func stepOfCurrentJob(at index: Int, _ step: @escaping Action) -> Action {
         let job = peers[index].unit.job
-        scheduleSystemdStep(at: index, after: duration.microseconds + randomSystemdDelay()) {
-            if $0.peers[index].unit.job == job { step(&$0) }
-        }
+        return { if $0.peers[index].unit.job == job { step(&$0) } }
     }
 
     /// Polls every 5 ms until the unit has no processes left, and then makes the unit inactive.
     private mutating func waitForUnitProcessesToEnd(at index: Int) {
         guard peers[index].unit.hasProcesses else { return setUnitState(.inactive, at: index) }
-        let job = peers[index].unit.job
-        scheduleSystemdStep(at: index, after: 5_000) {
-            if $0.peers[index].unit.job == job { $0.waitForUnitProcessesToEnd(at: index) }
-        }
+        let check = stepOfCurrentJob(at: index) { $0.waitForUnitProcessesToEnd(at: index) }
+        scheduleSystemdStep(at: index, after: 5_000, check)
     }
 
     /// Starts the systemd unit if the guard process currently allows that.
@@ -171,12 +171,11 @@ extension SimulatedCluster {
             guard cluster.isInjecting(.commandEnd), cluster.generators.processes.oneIn(2) else {
                 return
             }
-            let job = cluster.peers[index].unit.job
-            cluster.schedule(
-                after: cluster.generators.processes.longTailedNumber(from: 1_000, doublings: 11)
-            ) {
-                if $0.isFaulty, $0.peers[index].unit.job == job { $0.crashUnit(at: index) }
+            let delay = cluster.generators.processes.longTailedNumber(from: 1_000, doublings: 11)
+            let crash = cluster.stepOfCurrentJob(at: index) {
+                if $0.isFaulty { $0.crashUnit(at: index) }
             }
+            cluster.schedule(after: delay, crash)
         }
     }
 
@@ -189,10 +188,7 @@ extension SimulatedCluster {
     mutating func endUnit(with exit: ProcessEnd, at index: Int) {
         endUnitProcesses(at: index)
         peers[index].unit.exit = exit
-        let job = peers[index].unit.job
-        performSystemdStep(at: index) {
-            if $0.peers[index].unit.job == job { $0.handleUnitExit(at: index) }
-        }
+        performSystemdStep(at: index, stepOfCurrentJob(at: index) { $0.handleUnitExit(at: index) })
     }
 
     private mutating func handleUnitExit(at index: Int) {

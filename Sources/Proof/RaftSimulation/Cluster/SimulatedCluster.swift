@@ -251,6 +251,17 @@ extension SimulatedCluster {
         }
         return false
     }
+
+    /// Like `run(within:until:)`, but reports `violation` if the time runs out.
+    @discardableResult
+    mutating func run(
+        within limit: Int64, orReport violation: String, by peer: Int? = nil,
+        until isDone: (SimulatedCluster) -> Bool
+    ) -> Bool {
+        if run(within: limit, until: isDone) { return true }
+        if violations.isEmpty { reportViolation(violation, by: peer) }
+        return false
+    }
 }
 
 /// A leader, identified by the index of its machine, and the term in which it leads.

@@ -64,9 +64,8 @@ extension SimulatedOperator {
         cluster.record(.custom(.healing, "is healed"))
         cluster.network.heal()
         let limit = longestServiceAttempt * Int64(peers.count)
-        if !cluster.run(within: limit, until: \.servesClients), hasNoViolations {
-            cluster.reportViolation("the service does not return after \(faults)")
-        }
+        let violation = "the service does not return after \(faults)"
+        cluster.run(within: limit, orReport: violation, until: \.servesClients)
     }
 
     private var lastingDefect: ServiceDefect {

@@ -53,11 +53,10 @@ extension SimulatedOperator {
         }
         guard awaitLogConvergence() else { return nil }
         cluster.runForAFewSeconds()
-        if cluster.run(within: longestServiceAttempt, until: \.hasProvenService) {
-            return cluster.serviceHistory.current?.machine
-        }
-        if hasNoViolations { cluster.reportViolation("the service does not work after a repair") }
-        return nil
+        let works = cluster.run(
+            within: longestServiceAttempt, orReport: "the service does not work after a repair",
+            until: \.hasProvenService)
+        return works ? cluster.serviceHistory.current?.machine : nil
     }
 
     /// Breaks the service on a machine or, if `works` is true, at most makes it start slowly.

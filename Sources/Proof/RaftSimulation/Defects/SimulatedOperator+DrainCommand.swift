@@ -19,11 +19,11 @@ extension SimulatedOperator {
         let id = peers[host].id
         var move = ServiceMove(
             scenario.target.map { .drainTo(NodeID(at: $0), from: id) } ?? .drain([id]),
-            timeouts(of: scenario), monitoringFor: scenario.monitoringTime, at: clientTime)
+            timeouts(of: scenario), monitoringFor: scenario.monitoringTime, at: Instant(now))
         while hasNoViolations, now < limit {
             let view = fetchView(of: file, isLossy: scenario.isLossy)
             if now >= signalTime { move.interrupt() }
-            switch move.step(view, at: clientTime) {
+            switch move.step(view, at: Instant(now)) {
             case .send(let query, let peer): send(query, to: peer, for: &move, scenario)
             case .wait: cluster.run(for: ServiceMove.pollInterval)
             case .finish(let outcome):
@@ -35,8 +35,6 @@ extension SimulatedOperator {
         if hasNoViolations { cluster.reportViolation("its drain never ends", by: host) }
         return nil
     }
-
-    private var clientTime: Instant { Instant(microseconds: UInt64(now.microseconds)) }
 
     private func timeouts(of scenario: DrainScenario) -> ServiceMove.Timeouts {
         let excess =

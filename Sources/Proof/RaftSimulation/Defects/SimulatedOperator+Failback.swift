@@ -86,14 +86,11 @@ extension SimulatedOperator {
     /// The result is `nil` after a violation.
     mutating func measureFailback(to preferred: Int, after defect: ServiceDefect) -> Duration? {
         cluster.setDefect(defect, at: preferred)
-        let hasLeft = cluster.run(within: longestServiceAttempt) {
-            $0.leader.map { $0 != preferred } ?? false
-        }
-        guard hasNoViolations else { return nil }
-        guard hasLeft else {
-            cluster.reportViolation("the service stays where it fails", by: preferred)
-            return nil
-        }
+        let hasLeft = cluster.run(
+            within: longestServiceAttempt, orReport: "the service stays where it fails",
+            by: preferred
+        ) { $0.leader.map { $0 != preferred } ?? false }
+        guard hasLeft else { return nil }
         let start = now
         cluster.setDefect(nil, at: preferred)
         guard awaitFailback(to: preferred) else { return nil }
@@ -102,12 +99,9 @@ extension SimulatedOperator {
 
     /// Waits until the service runs on the preferred machine, and returns whether it does.
     mutating func awaitFailback(to preferred: Int) -> Bool {
-        let hasReturned = cluster.run(within: Self.longestFailback) {
-            $0.leader == preferred && $0.serviceHistory.current?.machine == preferred
-        }
-        if !hasReturned, hasNoViolations {
-            cluster.reportViolation("the service does not return here", by: preferred)
-        }
-        return hasReturned
+        cluster.run(
+            within: Self.longestFailback, orReport: "the service does not return here",
+            by: preferred
+        ) { $0.leader == preferred && $0.serviceHistory.current?.machine == preferred }
     }
 }

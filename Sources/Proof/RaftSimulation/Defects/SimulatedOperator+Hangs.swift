@@ -92,12 +92,10 @@ extension SimulatedOperator {
         // The second failed run shows the crash loop, and then the leader waits its usual 30 s.
         let run = .seconds(10) + (cluster.guardPlan.check?.longestStart ?? .zero)
         let limit = run * 2 + .seconds(90)
-        let hasReturned = cluster.run(within: limit.microseconds) {
+        let violation = "the service does not return here from a spare on which it hangs"
+        cluster.run(within: limit.microseconds, orReport: violation, by: Self.preferred) {
             $0.hostsService(Self.preferred)
         }
-        guard !hasReturned, hasNoViolations else { return }
-        cluster.reportViolation(
-            "the service does not return here from a spare on which it hangs", by: Self.preferred)
     }
 
     /// Waits until the service is proven on the preferred machine, and returns whether it is.

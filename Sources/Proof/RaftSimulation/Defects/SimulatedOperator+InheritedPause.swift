@@ -121,9 +121,8 @@ extension SimulatedOperator {
     }
 
     private mutating func verifyServiceStarts(_ violation: String) {
-        let hasStarted = cluster.run(within: longestServiceAttempt) {
+        cluster.run(within: longestServiceAttempt, orReport: violation) {
             $0.peers.indices.contains(where: $0.hasWorkingService)
         }
-        if hasNoViolations, !hasStarted { cluster.reportViolation(violation) }
     }
 }

@@ -60,13 +60,16 @@ extension SimulatedOperator {
 
     /// Asks every peer for its state, and returns the replies that arrive.
     mutating func fetchView(of file: ClusterConfiguration, isLossy: Bool) -> ClusterView {
-        let reports = peers.indices.compactMap { index -> StateReport? in
-            guard case .state(let report)? = request(.state, from: index, isLossy: isLossy) else {
-                return nil
-            }
-            return cluster.complete(report, of: index)
-        }
+        let reports = peers.indices.compactMap { fetchReport(of: $0, isLossy: isLossy) }
         return ClusterView(of: reports, in: file)
+    }
+
+    /// Asks one peer for its state, including the pieces that do not fit into the first reply.
+    mutating func fetchReport(of index: Int, isLossy: Bool = false) -> StateReport? {
+        guard case .state(let report)? = request(.state, from: index, isLossy: isLossy) else {
+            return nil
+        }
+        return cluster.complete(report, of: index)
     }
 
     /// Sends a query to a peer, and returns the reply if the peer answers at once.

@@ -80,11 +80,11 @@ extension SimulatedOperator {
     /// Checks that another machine runs the service in time, and that a silent machine which has
     /// noticed its problem does not get the service back.
     private mutating func verifyTakeover(from silent: Int) {
-        guard cluster.run(within: Self.takeoverLimit, until: { $0.runsUnit(except: silent) }) else {
-            guard hasNoViolations else { return }
-            return cluster.reportViolation("the service waits for its silent systemd", by: silent)
-        }
-        guard commandReport(of: silent)?.isSystemdSilent == true else { return }
+        let hasMoved = cluster.run(
+            within: Self.takeoverLimit, orReport: "the service waits for its silent systemd",
+            by: silent
+        ) { $0.runsUnit(except: silent) }
+        guard hasMoved, fetchReport(of: silent)?.command?.isSystemdSilent == true else { return }
         if cluster.run(within: Self.takeoverLimit, until: { $0.peers[silent].isLeading }) {
             cluster.reportViolation("it leads again while its systemd is silent", by: silent)
         }
@@ -104,17 +104,10 @@ extension SimulatedOperator {
 
     private mutating func verifyMachineRecovers(_ index: Int) {
         cluster.runForAFewSeconds()
-        guard hasNoViolations, let report = commandReport(of: index) else { return }
+        guard hasNoViolations, let report = fetchReport(of: index)?.command else { return }
         if report.isSystemdSilent || report.health.blocker != nil {
             cluster.reportViolation("it stays blocked although its systemd answers", by: index)
         }
-    }
-
-    private mutating func commandReport(of index: Int) -> CommandReport? {
-        guard case .state(let report)? = request(.state, from: index, isLossy: false) else {
-            return nil
-        }
-        return cluster.complete(report, of: index)?.command
     }
 }
 

@@ -158,11 +158,7 @@ extension SimulatedOperator {
         startTrial(trial, leader: old)
         let lease = trial == .silence ? settings.timing.electionTimeout.lowerBound.microseconds : 0
         let limit = lease + 1_000_000
-        let hasMoved = cluster.run(within: limit) { cluster in
-            cluster.peers.indices.contains { $0 != old && cluster.hasWorkingService($0) }
-        }
-        guard hasNoViolations, !hasMoved else { return }
-        cluster.reportViolation(
-            "the trial \(trial) does not move the service within \(limit / 1_000) ms")
+        let violation = "the trial \(trial) does not move the service within \(limit / 1_000) ms"
+        cluster.run(within: limit, orReport: violation) { $0.runsUnit(except: old) }
     }
 }

@@ -35,11 +35,9 @@ extension SimulatedOperator {
     }
 
     private mutating func awaitReadyStandbys(on indices: [Int]) {
-        let isReady = cluster.run(within: Self.standbyReadyTimeout) { cluster in
+        cluster.run(within: Self.standbyReadyTimeout, orReport: "a healed standby never gets ready")
+        { cluster in
             indices.allSatisfy { cluster.peers[$0].node.host.fitness.readiness == .ready }
-        }
-        if !isReady, hasNoViolations {
-            cluster.reportViolation("a healed standby never gets ready")
         }
     }
 
@@ -49,11 +47,10 @@ extension SimulatedOperator {
     /// start.
     private mutating func awaitServiceOnLeader() {
         guard settings.leavesTimeForService else { return }
-        let works = cluster.run(within: recoveryTimeLimit) { cluster in
+        let violation =
+            "a peer is ready, but no service works within \(recoveryTimeLimit / 1_000) ms"
+        cluster.run(within: recoveryTimeLimit, orReport: violation) { cluster in
             cluster.agreedLeader.flatMap { cluster.peers[$0.peer].command }?.isWorking == true
         }
-        guard !works, hasNoViolations else { return }
-        cluster.reportViolation(
-            "a peer is ready, but no service works within \(recoveryTimeLimit / 1_000) ms")
     }
 }

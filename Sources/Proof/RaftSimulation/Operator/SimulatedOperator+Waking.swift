@@ -85,11 +85,10 @@ extension SimulatedOperator {
         if scenario.cutTimeAfterWaking != nil {
             applyFaultToLinks(of: old, \.cutUntil, until: .never)
         }
-        let isReplaced = cluster.run(within: 2 * settings.longestTimeout) { $0.leader != nil }
-        guard isReplaced, let successor = cluster.leader else {
-            if hasNoViolations { cluster.reportViolation("nobody replaces a paused leader") }
-            return
-        }
+        let isReplaced = cluster.run(
+            within: 2 * settings.longestTimeout, orReport: "nobody replaces a paused leader"
+        ) { $0.leader != nil }
+        guard isReplaced, let successor = cluster.leader else { return }
         cluster.run(for: .microseconds(scenario.frozenTimeAfterElection))
         if let cut = scenario.cutTimeAfterWaking {
             applyFaultToLinks(of: old, \.cutUntil, until: now + cut)
