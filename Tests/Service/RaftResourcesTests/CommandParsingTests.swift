@@ -28,6 +28,7 @@ struct CommandParsingTests {
             ("a; exec b; c", ["(a)", "b", "c"]), ("C=1 D=2; a $C$D", ["a,12"]), ("=1 a", ["=1,a"]),
             ("a $A", ["a,1,2"]), ("a x$A", ["a,x1 2"]), ("a ${B_2}c $$B_2", ["a,bc,b"]),
             ("a ${B_2:-c} $NONE", ["a,${B_2:-c},$NONE"]), ("a '$NONE b'", ["a,$NONE b"]),
+            ("a 2>&1", ["a,2>&1"]), ("a &>log", ["a,>log"]), ("a & b", ["(a)", "b"]),
         ]
         for (script, expected) in cases {
             #expect(programs(in: ["bash", "-c", script]) == expected, "\(script)")

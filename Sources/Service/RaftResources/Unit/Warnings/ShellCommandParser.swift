@@ -188,6 +188,9 @@ struct ShellCommandParser {
             case "'", "\"", "`": appendToWord(upTo: character)
             case "(" where word?.last == "$": appendToWord(upTo: ")")
             case "#" where word == nil: rest = rest.drop { !$0.isNewline }
+            // In the redirections `2>&1` and `&>log`, the `&` does not end the command.
+            case "&" where word?.last == ">": word?.append(character)
+            case "&" where rest.first == ">": endWord()
             case " ", "\t": endWord()
             case "\n", ";", "&", "|", "(", ")":
                 endWord()
