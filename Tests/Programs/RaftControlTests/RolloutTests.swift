@@ -1,5 +1,6 @@
 import Raft
 import RaftPOSIX
+import RaftVerdict
 import Testing
 
 @testable import RaftControl

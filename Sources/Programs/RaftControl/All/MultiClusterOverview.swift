@@ -26,13 +26,7 @@ struct MultiClusterOverview {
     }
 
     /// The machines of all clusters, in the order in which the cluster files first mention them.
-    var machines: [String] {
-        var machines: [String] = []
-        for entry in rows.flatMap(\.peersWithMachines) where !machines.contains(entry.machine) {
-            machines.append(entry.machine)
-        }
-        return machines
-    }
+    var machines: [String] { rows.flatMap(\.peersWithMachines).map(\.machine).distinct }
 
     /// Returns the table cells for one cluster, which show each machine's role in it.
     ///

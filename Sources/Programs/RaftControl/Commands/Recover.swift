@@ -151,7 +151,7 @@ extension CommandContext {
         else { return }
         let commands = view.undrainCommands(for: drained).map(view.text).joined(separator: " && ")
         throw CommandError(
-            "\(view.machines.namesJoinedByAnd(drained)) \(drained.count == 1 ? "is" : "are") drained, so nobody "
+            "\(view.machines.namesAre(drained)) drained, so nobody "
                 + "can lead; to finish the recovery, run: \(commands)")
     }
 
@@ -168,8 +168,7 @@ extension CommandContext {
             return "To bring the majority back, run \(script) restart \(ids)"
         }
         let machines = MachineNames(file)
-        let verb = silent.count == 1 ? "is" : "are"
-        let condition = "If \(machines.namesJoinedByAnd(silent)) \(verb) off for good"
+        let condition = "If \(machines.namesAre(silent)) off for good"
         let installedPath = "\(ClusterConfiguration.systemDirectory)/\(file.cluster).json"
         guard configurationPath == installedPath, !machines.hasSharedHosts else {
             let ids = (gone + silent).sorted().map(\.description).joined(separator: ",")

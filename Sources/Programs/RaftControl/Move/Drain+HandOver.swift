@@ -111,11 +111,7 @@ extension Drain {
     private var machines: MachineNames { MachineNames(file) }
 
     /// The start of a message about the drained machines, such as "db1 is" or "db1 and db2 are".
-    private var subjectAndVerb: String { subjectAndVerb(for: ids) }
-
-    private func subjectAndVerb(for peers: [NodeID]) -> String {
-        "\(machines.namesJoinedByAnd(peers)) \(peers.count == 1 ? "is" : "are")"
-    }
+    private var subjectAndVerb: String { machines.namesAre(ids) }
 
     private func describeFailure(_ outcome: MoveOutcome, _ driver: MoveDriver) -> String {
         if let peer = outcome.pausedPeer { return describePause(of: peer, outcome, driver) }
@@ -216,7 +212,7 @@ extension Drain {
             let commands = outcome.stillDrained.map {
                 file.raftctl("undrain", machines.argument(for: $0))
             }
-            parts.append("\(subjectAndVerb(for: outcome.stillDrained)) still drained")
+            parts.append("\(machines.namesAre( outcome.stillDrained)) still drained")
             parts.append(
                 "to lift that after the work on \(pausedMachine), run: "
                     + commands.joined(separator: " && "))

@@ -31,10 +31,7 @@ extension ClusterView {
     /// counts the members that are already drained, because their machines may go down at any time.
     package func majorityWarning(without ids: [NodeID]) -> String? {
         let drained = members.filter { !ids.contains($0) && report(of: $0)?.isDrained == true }
-        let verb = drained.count == 1 ? "is" : "are"
-        let opening =
-            drained.isEmpty
-            ? "" : "\(machines.namesJoinedByAnd(drained)) \(verb) already drained, and "
+        let opening = drained.isEmpty ? "" : "\(machines.namesAre(drained)) already drained, and "
         if let loss = describeMajorityLoss(without: ids) {
             let names = machines.namesJoinedByAnd(ids)
             return "\(opening)\(loss); if you stop or reboot \(names) now, nobody can lead"
@@ -50,10 +47,7 @@ extension ClusterView {
         let abstaining = others.filter { report(of: $0)?.mayVote == false }
         guard others.count - down.count - abstaining.count < quorum else { return nil }
         var causes: [String] = []
-        if !down.isEmpty {
-            causes.append(
-                "\(machines.namesJoinedByAnd(down)) \(down.count == 1 ? "is" : "are") down")
-        }
+        if !down.isEmpty { causes.append("\(machines.namesAre(down)) down") }
         if !abstaining.isEmpty {
             causes.append("\(machines.namesJoinedByAnd(abstaining)) may not vote")
         }

@@ -6,7 +6,7 @@ extension ClusterView {
     /// The newest version among the peers and the client.
     var newestVersion: String? {
         (reports.compactMap(\.version) + [clientVersion].compactMap(\.self)).max {
-            $0.versionNumbers.lexicographicallyPrecedes($1.versionNumbers)
+            $0.isOlderVersion(than: $1)
         }
     }
 
@@ -18,6 +18,10 @@ extension ClusterView {
 }
 
 extension String {
-    /// The numbers of a version, by which 0.10.0 follows 0.9.5.
-    fileprivate var versionNumbers: [Int] { split { !$0.isNumber }.compactMap { Int($0) } }
+    /// Compares two versions such as 0.9.5 and 0.10.0 by their numbers.
+    package func isOlderVersion(than other: String) -> Bool {
+        versionNumbers.lexicographicallyPrecedes(other.versionNumbers)
+    }
+
+    private var versionNumbers: [Int] { split { !$0.isNumber }.compactMap { Int($0) } }
 }

@@ -203,7 +203,7 @@ extension ClusterView {
         let restart: Remedy = "run \(.script(script, "restart", peers: dead))"
         guard !silent.isEmpty else { return dead.isEmpty ? nil : restart }
         let thaw: Remedy = """
-            if \(machines.namesJoinedByAnd(silent)) \(silent.count == 1 ? "is" : "are") frozen, \
+            if \(machines.namesAre(silent)) frozen, \
             run \(.script(script, "thaw", peers: silent))
             """
         return dead.isEmpty ? thaw : "\(restart); \(thaw)"

@@ -67,6 +67,11 @@ package struct MachineNames {
         usesHostNames ? joinedNames(ids, conjunction: "and") : ids.asPeers
     }
 
+    /// Lists the peers with the matching verb, as in `db-1 is` or `db-1 and db-3 are`.
+    package func namesAre(_ ids: [NodeID]) -> String {
+        "\(namesJoinedByAnd(ids)) \(ids.count == 1 ? "is" : "are")"
+    }
+
     /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
     ///
     /// The names are the same as in ``namesJoinedByAnd(_:)``.

@@ -1,5 +1,6 @@
 internal import RaftJSON
 internal import RaftResources
+internal import RaftVerdict
 
 /// What would end with keepalived if a cluster took its place.
 struct KeepalivedLosses {
@@ -14,7 +15,7 @@ struct KeepalivedLosses {
     var refusal: CommandError? {
         let kinds = [addresses, routes, staticAddresses, virtualServers, scripts, checks]
         let lines = kinds.filter { !$0.items.isEmpty }.flatMap { kind in
-            kind.items.withoutRepetitions + ["  \(kind.remedy)"]
+            kind.items.distinct + ["  \(kind.remedy)"]
         }
         guard !lines.isEmpty else { return nil }
         return CommandError(
@@ -34,7 +35,7 @@ struct KeepalivedLosses {
             interfaces.map { "track_interface \($0)" }
             + names(under: "Tracked files").map { "track_file \($0)" }
             + names(under: "Tracked BFDs").map { "track_bfd \($0)" }
-        return losses.withoutRepetitions + (sendsMail ? ["smtp_alert"] : [])
+        return losses.distinct + (sendsMail ? ["smtp_alert"] : [])
     }
 
     // MARK: The kinds of losses
@@ -141,13 +142,5 @@ struct KeepalivedLosses {
         let isGlobal = ["Startup script", "Shutdown script"].contains(field)
         guard isGlobal || field.hasSuffix(" notify fifo") else { return nil }
         return words.filter { $0 != "global" }.joined(separator: "_")
-    }
-}
-
-extension Array where Element: Hashable {
-    /// The elements in their order, each only the first time that it occurs.
-    var withoutRepetitions: [Element] {
-        var seen: Set<Element> = []
-        return filter { seen.insert($0).inserted }
     }
 }

@@ -4,6 +4,7 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
@@ -173,7 +174,7 @@ extension Keepalived {
                 "keepalived has no virtual address that a new cluster could take; check "
                     + "keepalived.conf, or run init without --from-keepalived")
         }
-        return addresses.withoutRepetitions
+        return addresses.distinct
     }
 }
 

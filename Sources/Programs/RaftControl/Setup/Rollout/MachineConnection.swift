@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
+internal import RaftVerdict
 
 /// A rollout's access to one machine as root, which holds that machine's rollout lock while it lasts.
 ///
@@ -149,15 +150,5 @@ final class MachineConnection {
                     description: said.isEmpty ? "it ended with status \(status)" : said)
             }
         }
-    }
-}
-
-extension String {
-    /// Compares two versions such as 0.9.5 and 0.10.0 by their numbers.
-    func isOlderVersion(than other: String) -> Bool {
-        func numbers(of version: String) -> [Int] {
-            version.split { !$0.isNumber }.compactMap { Int($0) }
-        }
-        return numbers(of: self).lexicographicallyPrecedes(numbers(of: other))
     }
 }
