@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConfiguration
 import RaftPOSIX
 import RaftResources
+import RaftVerdict
 import RaftWire
 import Testing
 
@@ -32,7 +33,8 @@ extension UpdateTests {
             change(&$0)
         }
         let plan = try RolloutPlan(
-            ownID: NodeID(1), view: view, file: file(files("; \(words)").clusterFileText),
+            ownID: NodeID(1), verdict: view.verdict,
+            file: file(files("; \(words)").clusterFileText),
             peersNeedingRestart: outdated.map { NodeID($0) }, hasService: true,
             replacesCleanup: replacesCleanup, displacedPeers: displaced.map { NodeID($0) })
         return RolloutInstructions(name: "web", plan: plan)

@@ -54,7 +54,7 @@ struct ClusterUpdate {
         let service = setup.files.service
         let oldCleanup = runningFiles.service.options.cleanup
         let plan = RolloutPlan(
-            ownID: outcome.id, view: view, file: setup.configuration,
+            ownID: outcome.id, verdict: view.verdict, file: setup.configuration,
             peersNeedingRestart: peersToRestart(in: view),
             hasService: !service.raftdArguments.isEmpty,
             replacesCleanup: oldCleanup != nil && oldCleanup != service.options.cleanup,

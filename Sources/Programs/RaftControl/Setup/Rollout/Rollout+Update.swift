@@ -84,14 +84,13 @@ extension Rollout {
             throw CommandError(
                 "nothing has moved to \(move.new.host) yet; run this command after the move")
         }
-        let verdict = plan.view.verdict
-        if let finding = verdict.worstFinding(among: [.successorsDrained]),
+        if let finding = plan.verdict.worstFinding(among: [.successorsDrained]),
             note.drainedPeers.isEmpty,
             Set(plan.file.peers.map(\.id)) == Set(plan.view.members)
         {
             throw CommandError(
                 "nothing has changed, because the cluster could not become ready: "
-                    + verdict.text(of: finding))
+                    + plan.verdict.text(of: finding))
         }
     }
 

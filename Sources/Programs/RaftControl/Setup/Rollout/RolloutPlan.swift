@@ -32,8 +32,8 @@ struct RolloutPlan {
 
     let ownID: NodeID
 
-    /// The state of the cluster before the change.
-    let view: ClusterView
+    /// The verdict on the cluster before the change.
+    let verdict: Verdict
 
     /// The new cluster file.
     let file: ClusterConfiguration
@@ -54,22 +54,8 @@ struct RolloutPlan {
     /// The peers with a new name or address that are down, or will be when the steps are run.
     let displacedPeers: [NodeID]
 
-    /// The verdict on `view`, which is stored because the steps consult it many times.
-    private let verdict: Verdict
-
-    init(
-        ownID: NodeID, view: ClusterView, file: ClusterConfiguration, peersNeedingRestart: [NodeID],
-        hasService: Bool, replacesCleanup: Bool, displacedPeers: [NodeID]
-    ) {
-        self.ownID = ownID
-        self.view = view
-        self.file = file
-        self.peersNeedingRestart = peersNeedingRestart
-        self.hasService = hasService
-        self.replacesCleanup = replacesCleanup
-        self.displacedPeers = displacedPeers
-        verdict = view.verdict
-    }
+    /// The state of the cluster before the change.
+    var view: ClusterView { verdict.view }
 
     var leader: NodeID? { view.leaderReport?.id }
     private var listedPeers: [NodeID] { file.peers.map(\.id) }
