@@ -169,7 +169,7 @@ extension CommandContext {
         }
         let machines = MachineNames(file)
         let condition = "If \(machines.namesAre(silent)) off for good"
-        let installedPath = "\(ClusterConfiguration.systemDirectory)/\(file.cluster).json"
+        let installedPath = SetupPaths(name: file.cluster).clusterFile
         guard configurationPath == installedPath, !machines.hasSharedHosts else {
             let ids = (gone + silent).sorted().map(\.description).joined(separator: ",")
             return "\(condition), list only the remaining peers in \(configurationPath.printable), "

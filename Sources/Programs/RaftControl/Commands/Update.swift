@@ -195,8 +195,7 @@ extension ParsedArguments {
     /// The options of `update` that change settings other than the machines, quoted for a shell.
     var changedSettings: [String] {
         let flags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
-        let command = trailingArguments.map { ["--"] + $0 } ?? []
-        return (reconstructedArguments(for: flags) + command).map(\.quotedForPasting)
+        return commandLine(with: flags).map(\.quotedForPasting)
     }
 
     /// The names that were given to `--without`, with any leading dashes removed.

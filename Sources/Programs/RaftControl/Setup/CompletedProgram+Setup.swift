@@ -43,9 +43,11 @@ func runSystemctl(_ arguments: String...) throws -> String {
 }
 
 /// Runs a shell command and returns its output as a single line, or throws an error if it fails.
+///
+/// The error has the command's output, after `errorPrefix` or else after the command itself.
 @discardableResult
-func runInShell(_ command: String) throws -> String {
+func runInShell(_ command: String, errorPrefix: String? = nil) throws -> String {
     let run = try CompletedProgram(running: "sh", ["-c", command])
-    guard run.hasSucceeded else { throw CommandError("\(command): \(run.singleLineOutput)") }
-    return run.singleLineOutput
+    if run.hasSucceeded { return run.singleLineOutput }
+    throw CommandError((errorPrefix ?? "\(command): ") + run.singleLineOutput)
 }

@@ -138,8 +138,7 @@ extension Installation {
     /// A cluster controls a unit through a gate, a drop-in that keeps the unit from starting
     /// without the lease.
     private func clusterControlling(_ unit: UnitName, otherThan cluster: String) -> String? {
-        FileUtilities.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
-            .compactMap { try? ClusterConfiguration.load($0).cluster }
+        SetupPaths.allClusterFiles.compactMap { try? ClusterConfiguration.load($0).cluster }
             .first { $0 != cluster && leaseGatedUnits(of: $0).contains(unit) }
     }
 }

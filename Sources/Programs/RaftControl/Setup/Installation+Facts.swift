@@ -85,11 +85,8 @@ extension Installation {
             .filter {
                 try !bootLinks(of: $0).isEmpty || unitProperty("ActiveState", of: $0) == "active"
             }
-        facts.isKeyShared = FileUtilities.paths(
-            matching: "\(paths.clusterFile.parentDirectory)/*.json"
-        )
-        .filter { $0 != paths.clusterFile }
-        .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.defaultKeyFile }
+        facts.isKeyShared = SetupPaths.allClusterFiles.filter { $0 != paths.clusterFile }
+            .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.defaultKeyFile }
         return facts
     }
 

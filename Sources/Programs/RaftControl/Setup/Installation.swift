@@ -112,7 +112,11 @@ final class Installation {
         {
             return nil
         }
-        return CInt(try unitProperty("MainPID")).flatMap(ProcessID.init)
+        return try mainProcess(of: paths.peerUnit)
+    }
+
+    func mainProcess(of unit: String) throws -> ProcessID? {
+        CInt(try unitProperty("MainPID", of: unit)).flatMap(ProcessID.init)
     }
 
     /// Returns a property of a systemd unit, as `systemctl show` reports it.
@@ -159,14 +163,14 @@ final class Installation {
     // MARK: Writing
 
     func write(_ note: SetupProgressNote) throws {
-        try writeFile(note.text, to: paths.note, permissions: 0o600)
+        try Self.writeFile(note.text, to: paths.note, permissions: 0o600)
     }
 
     /// Writes a file, and creates its directory if necessary.
     ///
     /// A file that exists keeps the owner and the permissions that an administrator has given it,
     /// unless `keepsAccess` is false.
-    func writeFile(
+    static func writeFile(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil,
         keepsAccess: Bool = true
     ) throws {

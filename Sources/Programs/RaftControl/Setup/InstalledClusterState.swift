@@ -36,6 +36,11 @@ struct SetupPaths {
 }
 
 extension SetupPaths {
+    /// The cluster files of all clusters on this machine.
+    static var allClusterFiles: [String] {
+        FileUtilities.paths(matching: Self(name: "*").clusterFile)
+    }
+
     /// Returns the paths of the cluster that has the given file, or `nil` unless that file is
     /// `/etc/raft/NAME.json`.
     init?(clusterFile path: String) {
@@ -122,6 +127,11 @@ struct InstalledClusterState {
         guard isSameCluster else { return nil }
         return "the invitation is older than what this machine has; invite it again from a machine "
             + "with the latest files"
+    }
+
+    /// Returns a peer's address, which only the membership record has once `file` omits the peer.
+    func address(of id: NodeID, in file: ClusterConfiguration?) -> PeerAddress? {
+        file?.peer(id)?.address ?? record?[id].flatMap { try? PeerAddress($0.address) }
     }
 
     /// The voting members according to the saved membership record.

@@ -93,12 +93,10 @@ struct JoinProgress {
 
     private func invitationReminder(for ids: [NodeID]) -> [String] {
         guard let next = ids.first else { return [] }
-        let host =
-            members.machines.hasSharedHosts
-            ? "MACHINE" : members.machines.name(of: next).shellQuoted
+        let host = members.machines.hasSharedHosts ? "MACHINE" : members.machines.name(of: next)
         return [
             "Still to invite: \(members.machines.namesJoinedByAnd(ids)). "
-                + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"
+                + "Next: \(RolloutCommand.invite(host, to: cluster).line)"
         ]
     }
 }

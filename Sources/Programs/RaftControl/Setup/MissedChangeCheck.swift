@@ -140,12 +140,12 @@ struct MissedChangeCheck {
     func run(naming file: ClusterConfiguration) throws {
         guard let (part, peers) = missedChange else { return }
         func host(_ id: NodeID) -> String { view.address(of: id)?.host ?? "peer \(id)" }
-        let ownHost = file.peer(ownID)?.address.host.shellQuoted ?? "MACHINE"
+        let ownHost = file.peer(ownID)?.address.host ?? "MACHINE"
         throw CommandError(
             "this machine has missed a change of the \(part.rawValue), which an update here would "
                 + "undo. Run update on \(peers.map(host).joinedAsList(with: "or")) instead. If this "
                 + "machine has the newer files after all, invite the others from here. Otherwise, "
-                + "to bring it up to date, run there: raftctl invite \(installedState.paths.name) "
-                + "| ssh \(ownHost) raftctl join")
+                + "to bring it up to date, run there: "
+                + RolloutCommand.invite(ownHost, to: installedState.paths.name).line)
     }
 }

@@ -98,7 +98,7 @@ struct ServiceDefinition: Equatable {
         }
         options = try ServiceOptions(arguments)
         self.arguments = arguments
-        self.raftdArguments = arguments.serviceArguments
+        raftdArguments = arguments.commandLine(with: ServiceOptions.flags)
     }
 
     /// Reads the service from the `ExecStart=` line of a peer's unit.
@@ -258,9 +258,8 @@ extension ServiceOptions {
 }
 
 extension ParsedArguments {
-    /// The service's flags and its command, in a canonical spelling and order.
-    fileprivate var serviceArguments: [String] {
-        reconstructedArguments(for: ServiceOptions.flags)
-            + (trailingArguments.map { ["--"] + $0 } ?? [])
+    /// Returns the given flags and the service's command, in a canonical spelling and order.
+    func commandLine(with flags: [Flag]) -> [String] {
+        reconstructedArguments(for: flags) + (trailingArguments.map { ["--"] + $0 } ?? [])
     }
 }

@@ -146,9 +146,9 @@ struct SetupExecutor {
     private func perform(_ step: SetupStep) throws {
         switch step {
         case .write(let path, let text, let permissions, let group):
-            try installation.writeFile(text, to: path, permissions: permissions, group: group)
+            try Installation.writeFile(text, to: path, permissions: permissions, group: group)
         case .resetAccess(let reset):
-            try installation.writeFile(
+            try Installation.writeFile(
                 reset.old.text, to: reset.path, permissions: reset.permissions, group: reset.group,
                 keepsAccess: false)
         case .remove(let path): try FileUtilities.uninstallFile(at: path)
@@ -177,7 +177,7 @@ struct SetupExecutor {
         case .reloadPeer: try reloadPeer()
         case .reloadSystemd: try runSystemctl("daemon-reload")
         case .stop(let unit): try runSystemctl("stop", unit)
-        case .start(let unit): try runShellCommand(SetupPlan.startCommand(for: unit))
+        case .start(let unit): try runInShell(SetupPlan.startCommand(for: unit), errorPrefix: "")
         case .tryToStart(let unit): try? perform(.start(unit))
         case .enable(let unit): try runSystemctl("enable", unit)
         case .disable(let unit): try runSystemctl("disable", unit)
@@ -185,7 +185,7 @@ struct SetupExecutor {
             try FileUtilities.installLink(to: path, at: "/etc/systemd/system/\(unit)")
         case .announceStop(let units):
             console.printNotice("waiting for \(units.joinedAsList(with: "and")) to stop")
-        case .runUndoCommand(let command): try runShellCommand(command)
+        case .runUndoCommand(let command): try runInShell(command, errorPrefix: "")
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
         case .setDataAside:
@@ -244,15 +244,9 @@ struct SetupExecutor {
         guard present != file else { return }
         guard let file else { return try FileUtilities.remove(path) }
         let hasSameAccess = present?.owner == file.owner && present?.permissions == file.permissions
-        try installation.writeFile(
+        try Installation.writeFile(
             file.text, to: path, permissions: file.permissions, keepsAccess: hasSameAccess)
         try FileUtilities.setOwner(of: path, user: file.user, group: file.group)
-    }
-
-    /// Runs a shell command, and throws its output as an error if it fails.
-    private func runShellCommand(_ command: String) throws {
-        let run = try CompletedProgram(running: "sh", ["-c", command])
-        guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }
     }
 
     private func reloadPeer() throws {
@@ -291,7 +285,7 @@ struct SetupExecutor {
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.scratchDirectory)/founder"
         defer { try? FileUtilities.remove(file) }
-        try installation.writeFile(configuration, to: file)
+        try Installation.writeFile(configuration, to: file)
         try FileUtilities.makeReadableDirectory(paths.dataDirectory.parentDirectory)
         let arguments =
             ["--config", file, "--data-dir", paths.dataDirectory, "--id", "\(id)"]

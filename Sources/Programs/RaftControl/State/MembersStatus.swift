@@ -200,7 +200,7 @@ struct MembersStatus {
     }
 
     private func invitation(of id: NodeID) -> String {
-        "raftctl invite \(file.cluster.shellQuoted) | ssh \(machines.name(of: id).shellQuoted) raftctl join"
+        RolloutCommand.invite(machines.name(of: id), to: file.cluster.shellQuoted).line
     }
 
     private var reasonsRecordIsMissing: [String] {

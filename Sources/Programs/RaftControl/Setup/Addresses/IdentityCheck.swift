@@ -38,15 +38,7 @@ struct IdentityCheck {
     private var cluster: String { installed?.cluster ?? name }
 
     /// The address under which this machine has known its data's owner so far.
-    var ownAddress: PeerAddress? { Self.ownAddress(state, installed) }
-
-    private static func ownAddress(_ state: InstalledClusterState, _ file: ClusterConfiguration?)
-        -> PeerAddress?
-    {
-        guard let owner = state.owner else { return nil }
-        return file?.peer(owner)?.address
-            ?? state.record?[owner].flatMap { try? PeerAddress($0.address) }
-    }
+    let ownAddress: PeerAddress?
 
     /// Looks up the names that the checks need, which are this machine's own and the given ones.
     init(on installation: Installation, names: [PeerAddress] = []) throws {
@@ -55,13 +47,13 @@ struct IdentityCheck {
         var book = AddressBook(in: state.paths.dataDirectory)
         book.floatingHosts +=
             installation.configuredService?.options.addresses.map(\.address.host) ?? []
-        let own = [Self.ownAddress(state, installed)].compactMap(\.self)
+        ownAddress = state.owner.flatMap { state.address(of: $0, in: installed) }
         let flags = (try? installation.execStartLine())?.machineArguments ?? []
         mayBeBehindNAT = flags.contains { $0.spelling.hasPrefix("--listen") }
         mayHearItself = try mayBeBehindNAT && installation.peerProcessID() != nil
         self.state = state
         self.installed = installed
-        whereabouts = try Whereabouts(of: own + names, book)
+        whereabouts = try Whereabouts(of: [ownAddress].compactMap(\.self) + names, book)
     }
 
     // MARK: Copies

@@ -25,8 +25,7 @@ extension Keepalived {
 
     /// Asks keepalived for a new report, and returns `nil` unless all of it arrives within a second.
     func requestReport() throws -> KeepalivedReport? {
-        let mainProcess = try installation.unitProperty("MainPID", of: Self.unit)
-        guard let main = CInt(mainProcess).flatMap(ProcessID.init) else { return nil }
+        guard let main = try installation.mainProcess(of: Self.unit) else { return nil }
         // The unit may have a private /tmp.
         let paths = Self.reportFiles.map { "/proc/\(main)/root\($0)" }
         for path in paths { try? FileUtilities.remove(path) }

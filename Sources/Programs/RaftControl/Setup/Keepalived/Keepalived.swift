@@ -140,12 +140,12 @@ struct Keepalived {
 
     /// Throws if keepalived would also take an address that another cluster may hold elsewhere.
     private func rejectAddressesOfOtherClusters(in report: KeepalivedReport) throws {
-        let files = FileUtilities.paths(matching: SetupPaths(name: "*").clusterFile)
-        for other in files.compactMap(SetupPaths.init) where other.name != installation.paths.name {
+        let clusters = SetupPaths.allClusterFiles.compactMap(SetupPaths.init)
+        for other in clusters where other.name != installation.paths.name {
             guard let file = try? ClusterConfiguration.load(other.clusterFile),
                 file.peers.count > 1,
-                let process = CInt(try installation.unitProperty("MainPID", of: other.peerUnit)),
-                let service = ProcessID(rawValue: process).flatMap(ServiceDefinition.init),
+                let process = try installation.mainProcess(of: other.peerUnit),
+                let service = ServiceDefinition(process),
                 let shared = service.options.addresses.first(where: { report[$0] != nil })
             else { continue }
             throw CommandError(

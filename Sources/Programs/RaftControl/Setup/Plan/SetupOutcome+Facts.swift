@@ -19,9 +19,7 @@ extension SetupOutcome {
         self.init(
             paths: facts.paths, id: id, machineName: MachineNames(file).namesJoinedByAnd([id]),
             isListed: file.peer(id) != nil)
-        // The membership record still has the address of a machine that the file no longer lists.
-        let recorded = facts.installedState.record?[id].flatMap { try? PeerAddress($0.address) }
-        if let address = file.peer(id)?.address ?? recorded {
+        if let address = facts.installedState.address(of: id, in: file) {
             host = address.host.shellQuoted
         }
         guard let peer = facts.peer else { return }

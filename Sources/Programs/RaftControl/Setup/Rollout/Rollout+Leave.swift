@@ -27,8 +27,8 @@ extension Rollout {
         try save(note)
         try removeFromAllMachines(note)
         if !isDryRun, unreachable.isEmpty {
-            try FileUtilities.makeReadableDirectory(paths.everywhereMarker.parentDirectory)
-            try FileUtilities.installFile([], at: paths.everywhereMarker, permissions: 0o600)
+            try Installation.writeFile(
+                "", to: paths.everywhereMarker, permissions: 0o600, keepsAccess: false)
         }
         let enabling = isToKeepalived ? " && systemctl enable --now keepalived" : ""
         try finish(note, needing: "raftctl leave \(name) --undo --force\(enabling)")

@@ -104,9 +104,8 @@ extension Rollout {
 
     func save(_ note: RolloutNote) throws {
         guard !isDryRun else { return }
-        try FileUtilities.makeReadableDirectory(paths.rolloutNote.parentDirectory)
-        try FileUtilities.installFile(
-            note.text.systemBytes, at: paths.rolloutNote, permissions: 0o600)
+        try Installation.writeFile(
+            note.text, to: paths.rolloutNote, permissions: 0o600, keepsAccess: false)
     }
 
     func removeNote() throws {
