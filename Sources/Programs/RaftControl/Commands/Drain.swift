@@ -123,12 +123,10 @@ extension Command {
             try drain.warnIfMajorityNeedsMachine()
             // The peer may have become leader since it reported its state.
             if reply.leader != id {
-                let machines = MachineNames(client.configuration)
                 if context.arguments.has(.monitor) {
                     context.console.printNotice("nothing moves, so there is nothing to monitor")
                 }
-                return context.printOutcomeAndLeader(
-                    "\(machines.namesJoinedByAnd([id])) is drained", reply, client)
+                return context.printOutcomeAndLeader(of: id, "is drained", reply, client)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
@@ -152,9 +150,7 @@ extension Command {
         let client = try context.makeClient()
         let id = try context.peerToDrainOrUndrain(client)
         let reply = try context.sendAndThrowIfRefused(.undrain, to: id, client)
-        let machines = MachineNames(client.configuration)
-        return context.printOutcomeAndLeader(
-            "\(machines.namesJoinedByAnd([id])) may lead", reply, client)
+        return context.printOutcomeAndLeader(of: id, "may lead", reply, client)
     }
 }
 
@@ -176,13 +172,14 @@ extension CommandContext {
     /// The reply alone does not prove a leader. Without a majority, a follower names its last leader
     /// for ever.
     fileprivate func printOutcomeAndLeader(
-        _ outcome: String, _ reply: ControlReply, _ client: ClusterClient
+        of id: NodeID, _ outcome: String, _ reply: ControlReply, _ client: ClusterClient
     ) -> ExitStatus {
         let deadline = withFreshDeadline(atMost: .milliseconds(500)).deadline
         let agreed =
             reply.leader == nil ? nil : try? client.waitForLeader(until: deadline).leadership
-        let leader = agreed.map { "; \(MachineNames(client.configuration).describe($0))" } ?? ""
-        try? console.write(outcome + leader + "\n")
+        let machines = MachineNames(client.configuration)
+        let leader = agreed.map { "; \(machines.describe($0))" } ?? ""
+        try? console.write("\(machines.namesJoinedByAnd([id])) \(outcome)\(leader)\n")
         return .done
     }
 }

@@ -124,9 +124,8 @@ extension CommandContext {
         // A busy leader may have missed the first, short query. Ask again, or the health check
         // would go untested.
         if report == nil, try installation.peerProcessID() != nil {
-            let secondView = try? makeClient().fetchClusterView(until: .now + .seconds(2)) {
-                $0.report(of: setup.id) != nil
-            }
+            let secondView = try? makeClient().fetchClusterView(
+                awaiting: [setup.id], until: .now + .seconds(2))
             report = secondView?.report(of: setup.id)
         }
         switch try installation.gatherTrialInputs(for: setup.service, report, arguments).decision {

@@ -142,9 +142,8 @@ extension CommandContext {
     /// Throws if the recovery cannot end with a leader, because the remaining peers are drained.
     fileprivate func requireUndrainedPeer(among remaining: [NodeID], _ client: ClusterClient) throws
     {
-        let view = try client.fetchClusterView(until: .now + .milliseconds(400)) { view in
-            remaining.allSatisfy { view.report(of: $0) != nil }
-        }
+        let view = try client.fetchClusterView(
+            awaiting: remaining, until: .now + .milliseconds(400))
         let drained = view.peersToUndrain(among: remaining)
         guard view.leaderReport == nil, !drained.isEmpty,
             remaining.allSatisfy({ view.report(of: $0) != nil })

@@ -95,10 +95,8 @@ extension CommandContext {
     fileprivate func addingSilentSystemd(
         on ids: [NodeID], to error: CommandError, _ client: ClusterClient
     ) -> CommandError {
-        let view = try? client.fetchClusterView(until: .now + min(timeout / 4, .milliseconds(500)))
-        { view in
-            ids.allSatisfy { view.report(of: $0) != nil }
-        }
+        let view = try? client.fetchClusterView(
+            awaiting: ids, until: .now + min(timeout / 4, .milliseconds(500)))
         guard let verdict = view?.verdict,
             let silence = verdict.worstFinding(among: [.systemdSilent]),
             silence.peers.contains(where: ids.contains)

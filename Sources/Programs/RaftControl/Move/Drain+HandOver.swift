@@ -181,7 +181,7 @@ extension Drain {
             return
                 "\(undone), and \(machines.namesJoinedByAnd([origin])) leads; see \(file.raftctl("state"))"
         }
-        return "\(undone); to move \(setup.subject) back, run: \(transferCommand(to: origin))"
+        return "\(undone); to move \(setup.subject) back, run: \(file.transferCommand(to: origin))"
     }
 
     private func describePause(of peer: NodeID, _ outcome: MoveOutcome, _ driver: MoveDriver)
@@ -227,10 +227,6 @@ extension Drain {
     /// The command that brings the service back to the drained machine.
     private var recoveryCommand: String {
         "\(file.raftctl("undrain", machines.argument(for: ids[0]))) && "
-            + transferCommand(to: ids[0])
-    }
-
-    private func transferCommand(to id: NodeID) -> String {
-        file.raftctl("transfer", "--to", machines.argument(for: id))
+            + file.transferCommand(to: ids[0])
     }
 }

@@ -180,9 +180,7 @@ extension Rehearsal {
         ]
     }
 
-    private var transferHomeCommand: String {
-        client.configuration.raftctl("transfer", "--to", machines.argument(for: home))
-    }
+    private var transferHomeCommand: String { client.configuration.transferCommand(to: home) }
 
     private func describePause(of peer: NodeID) -> String {
         let headline = "\(name(of: peer)) has been paused, so the rehearsal stops"

@@ -309,6 +309,13 @@ struct CommandContext {
 }
 
 extension ClusterClient {
+    /// Returns a view as soon as the given peers have answered, or when the time is up.
+    func fetchClusterView(awaiting ids: [NodeID], until deadline: Instant) throws -> ClusterView {
+        try fetchClusterView(until: deadline) { view in
+            ids.allSatisfy { view.report(of: $0) != nil }
+        }
+    }
+
     /// Returns a view that shows cut paths, if the given one would lead to the advice to wait.
     ///
     /// The peers check their paths only on request. Without that check, a split network looks like
@@ -325,5 +332,9 @@ extension ClusterConfiguration {
     /// Returns a command line of `raftctl` that acts on this cluster, for use in a message.
     func raftctl(_ arguments: String...) -> String {
         AdvisedCommand.raftctl(arguments).text(selecting: selectingOptions, raftctl: raftctlCommand)
+    }
+
+    func transferCommand(to id: NodeID) -> String {
+        raftctl("transfer", "--to", MachineNames(self).argument(for: id))
     }
 }

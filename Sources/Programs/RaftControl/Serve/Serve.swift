@@ -112,9 +112,7 @@ extension Command {
             client.designateLocalPeer(id)
         } else {
             try client.resolveNames(until: context.deadline)
-            if try client.localPeerIndices().isEmpty {
-                try client.searchForLocalPeers(until: context.deadline)
-            }
+            try context.searchForLocalPeersIfNeeded(client)
         }
     }
 

@@ -54,9 +54,7 @@ extension CommandContext {
         var checkErrors = CheckErrorNarrator()
         while start == .pending || start == .onTrial, .now < context.deadline {
             Poll.sleep(for: .milliseconds(100))
-            let view = try client.fetchClusterView(until: .now + .seconds(1)) {
-                $0.report(of: id) != nil
-            }
+            let view = try client.fetchClusterView(awaiting: [id], until: .now + .seconds(1))
             report = view.report(of: id)
             start = report.map(FirstStartStatus.init) ?? .pending
             if let report, let line = checkErrors.newLine(about: report, in: view, at: .now) {

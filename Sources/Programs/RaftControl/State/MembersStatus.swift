@@ -174,9 +174,7 @@ struct MembersStatus {
     }
 
     private var removedPeers: [NodeID] {
-        let sameFile = reports.filter {
-            $0.digest.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) == nil
-        }
+        let sameFile = reports.filter { !$0.digest.differs(from: file) }
         return hasMajority && sameFile.allSatisfy(isRemovedButListed) ? sameFile.map(\.id) : []
     }
 
@@ -319,10 +317,7 @@ struct MembersStatus {
                 switch report(of: peer.id) {
                 case nil: .init("no answer", .bad)
                 case let report? where !listsSamePeerIDs(report): .init("other ids", .doubtful)
-                case let report?
-                where report.digest.firstDifferingPart(
-                    from: (file.digest.safety, file.digest.layout))
-                    != nil:
+                case let report? where report.digest.differs(from: file):
                     .init("same ids", .doubtful)
                 case _?: "same"
                 }

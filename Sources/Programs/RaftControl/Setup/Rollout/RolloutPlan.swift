@@ -90,7 +90,7 @@ struct RolloutPlan {
     /// Whether any machine may still lack the settings, even if this update has changed no file.
     var hasStepsLeft: Bool {
         let hasOtherFile = view.reports.compactMap(\.configuration).contains {
-            $0.firstDifferingPart(from: (file.digest.safety, file.digest.layout)) != nil
+            $0.differs(from: file)
         }
         return hasOtherFile || view.membersDifferFromFile || !silentMembers.isEmpty
             || !displacedPeers.isEmpty || stayingPeers.contains(where: peersNeedingRestart.contains)
