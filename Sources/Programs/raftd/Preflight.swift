@@ -107,7 +107,7 @@ struct Preflight {
     private mutating func checkDataDirectory() -> Bool {
         let path = runOptions.daemonOptions.directory
         guard FileUtilities.exists(path) else {
-            let parent = path.nearestExistingAncestor
+            let parent = path.nearestExistingPath
             if FileUtilities.isWritable(parent) {
                 report.add(.good, "data directory \(path.printable): can be created, a new peer")
             } else {
@@ -155,8 +155,9 @@ struct Preflight {
 
     private mutating func checkDiskSpace() {
         let path = runOptions.daemonOptions.directory
-        let existing = FileUtilities.exists(path) ? path : path.nearestExistingAncestor
-        guard let room = Storage.spaceAvailableForLog(existing, in: LocalFileSystem()),
+        guard
+            let room = Storage.spaceAvailableForLog(
+                path.nearestExistingPath, in: LocalFileSystem()),
             room >> 20 < Self.mebibytesNeeded
         else { return }
         report.add(
@@ -268,10 +269,9 @@ extension String {
         return isPlain ? String(word) : nil
     }
 
-    /// The nearest ancestor directory of this path that exists.
-    fileprivate var nearestExistingAncestor: String {
-        let parent = parentDirectory
-        return parent == self || FileUtilities.exists(parent)
-            ? parent : parent.nearestExistingAncestor
+    /// This path if it exists, and otherwise its nearest ancestor directory that does.
+    fileprivate var nearestExistingPath: String {
+        FileUtilities.exists(self) || parentDirectory == self
+            ? self : parentDirectory.nearestExistingPath
     }
 }

@@ -100,8 +100,7 @@ func runOrCheckPeer(_ run: RunOptions, _ arguments: ParsedArguments, _ format: L
     -> Never
 {
     guard run.configuration.peer(run.id) != nil else {
-        let ids = run.configuration.membership.members.map(\.description)
-            .joined(separator: ", ")
+        let ids = run.configuration.membership.members.commaSeparated
         exitWithError(
             .badConfiguration,
             "\(run.configurationPath): there is no peer \(run.id); its peers are \(ids)",
