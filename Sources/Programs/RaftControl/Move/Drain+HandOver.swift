@@ -212,7 +212,7 @@ extension Drain {
             let commands = outcome.stillDrained.map {
                 file.raftctl("undrain", machines.argument(for: $0))
             }
-            parts.append("\(machines.namesAre( outcome.stillDrained)) still drained")
+            parts.append("\(machines.namesAre(outcome.stillDrained)) still drained")
             parts.append(
                 "to lift that after the work on \(pausedMachine), run: "
                     + commands.joined(separator: " && "))

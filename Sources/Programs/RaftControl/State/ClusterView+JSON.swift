@@ -77,10 +77,6 @@ extension ConfigurationDigest {
         if let other = other.layout, other != layout { return .layout }
         return nil
     }
-
-    func differs(from file: ClusterConfiguration) -> Bool {
-        firstDifferingPart(from: (file.digest.safety, file.digest.layout)) != nil
-    }
 }
 
 extension [String] {

@@ -174,7 +174,7 @@ struct MembersStatus {
     }
 
     private var removedPeers: [NodeID] {
-        let sameFile = reports.filter { !$0.digest.differs(from: file) }
+        let sameFile = reports.filter { $0.digest.isSameFile(as: file.digest) }
         return hasMajority && sameFile.allSatisfy(isRemovedButListed) ? sameFile.map(\.id) : []
     }
 
@@ -317,7 +317,7 @@ struct MembersStatus {
                 switch report(of: peer.id) {
                 case nil: .init("no answer", .bad)
                 case let report? where !listsSamePeerIDs(report): .init("other ids", .doubtful)
-                case let report? where report.digest.differs(from: file):
+                case let report? where !report.digest.isSameFile(as: file.digest):
                     .init("same ids", .doubtful)
                 case _?: "same"
                 }

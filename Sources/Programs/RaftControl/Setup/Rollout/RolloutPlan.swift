@@ -90,7 +90,7 @@ struct RolloutPlan {
     /// Whether any machine may still lack the settings, even if this update has changed no file.
     var hasStepsLeft: Bool {
         let hasOtherFile = view.reports.compactMap(\.configuration).contains {
-            $0.differs(from: file)
+            !$0.isSameFile(as: file.digest)
         }
         return hasOtherFile || view.membersDifferFromFile || !silentMembers.isEmpty
             || !displacedPeers.isEmpty || stayingPeers.contains(where: peersNeedingRestart.contains)
