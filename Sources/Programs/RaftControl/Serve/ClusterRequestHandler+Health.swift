@@ -33,8 +33,8 @@ extension ClusterRequestHandler {
     /// It does not wait for the replies of the other local peers.
     mutating func answerHealthChecksEarlyIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = localLeaderReport(query, at: now)
-        guard let report = leader ?? localReports(query, at: now).first(where: \.trustsLeader)
-        else { return }
+        let report = leader ?? localReports(query, at: now).first { $0.trustedLeader != nil }
+        guard let report else { return }
         let text = healthCheckBody(for: report, leadsHere: leader != nil)
         respond(Response(.ok, .json, text), to: "/health", at: now)
     }
@@ -102,8 +102,4 @@ extension ClusterRequestHandler {
                 "reason")
         }
     }
-}
-
-extension StateReport {
-    fileprivate var trustsLeader: Bool { trustedLeader != nil }
 }

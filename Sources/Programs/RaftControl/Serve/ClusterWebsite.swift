@@ -348,12 +348,14 @@ final class ClusterWebsite {
     /// - Returns: The cluster's state, or `nil` if it is not available yet.
     private func answerStateRequests(at now: Instant) -> ClusterView? {
         guard let round = scheduler.queriesByKind[.state] else { return nil }
+        let maximumAge = round.isRepeated ? scheduler.timeout : nil
+        var view = round.query.makeClusterView(
+            of: client.configuration, at: now, notOlderThan: maximumAge)
+        view.localPeers = localPeers
+        let isComplete = client.isComplete(view, exceptForPeersSilentFor: scheduler.timeout)
         guard round.isRepeated else {
-            var view = round.query.makeClusterView(of: client.configuration, at: now)
-            view.localPeers = localPeers
             let isKnown =
-                client.isComplete(view, exceptForPeersSilentFor: scheduler.timeout)
-                && view.ids(unreachableBecause: .unsigned).isEmpty
+                isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
             guard scheduler.deliverResultIfReady(of: .state, isKnown: isKnown, at: now) != nil
             else {
@@ -363,10 +365,6 @@ final class ClusterWebsite {
             _ = handler.answerStateRequests(view: view, at: now)
             return view
         }
-        var view = round.query.makeClusterView(
-            of: client.configuration, at: now, notOlderThan: scheduler.timeout)
-        view.localPeers = localPeers
-        let isComplete = client.isComplete(view, exceptForPeersSilentFor: scheduler.timeout)
         guard isComplete || now >= round.deadline else { return nil }
         scheduler.markResultDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }

@@ -113,11 +113,7 @@ struct QueryScheduler {
         guard let round = queriesByKind[kind] else { return nil }
         let isReady =
             isKnown || round.hasDeliveredResult || round.query.isFinished || now >= round.deadline
-        guard isReady else { return nil }
-        let isStale =
-            round.hasDeliveredResult && !round.isRepeated
-            && now - round.startedAt > maximumResultAge
-        guard !isStale else { return nil }
+        guard isReady, !needsNewQuery(kind, at: now) else { return nil }
         queriesByKind[kind]?.hasDeliveredResult = true
         return round.query
     }
