@@ -19,7 +19,7 @@ package struct FailedStartMarker {
         guard let first = FileUtilities.modificationTime(of: path) else {
             return (try? FileUtilities.write("", to: path)).map { .zero }
         }
-        let elapsed = Duration.milliseconds(WallClock.millisecondsSince1970) - .nanoseconds(first)
+        let elapsed = WallClock.date - first
         // The clock may have been set back.
         return elapsed > .seconds(-1) ? max(elapsed, .zero) : nil
     }

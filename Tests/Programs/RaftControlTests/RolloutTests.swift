@@ -32,6 +32,15 @@ struct RolloutTests {
         #expect(RolloutNote(Array(note.text.utf8)) == note)
     }
 
+    @Test("a note is recent for an hour", arguments: [(50, true), (70, false)])
+    func age(minutes: Int, isRecent: Bool) throws {
+        let path = try CompletedProgram("mktemp", []).output.filter { !$0.isNewline }
+        defer { try? FileUtilities.remove(path) }
+        try FileUtilities.write(RolloutNote(goal: "leave").text, to: path)
+        _ = try CompletedProgram("touch", ["-d", "\(minutes) minutes ago", path])
+        #expect(RolloutNote(savedAt: path)?.isRecent == isRecent)
+    }
+
     @Test(
         "versions are compared by their numbers",
         arguments: [

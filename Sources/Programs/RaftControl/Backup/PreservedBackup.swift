@@ -31,7 +31,7 @@ struct PreservedBackup {
 
     /// Returns a path with the time of the backup in UTC, such as `store.jsonl.2026-01-31T235959Z`.
     private static func unusedDatedPath(for original: String) -> String {
-        let date = Duration.nanoseconds(FileUtilities.modificationTime(of: original) ?? 0)
+        let date = FileUtilities.modificationTime(of: original) ?? .zero
         // Some file systems allow no colon in a name.
         let time = WallClock.timestamp(of: date).prefix { $0 != "." }.filter { $0 != ":" }
         let dated = "\(original).\(time)Z"

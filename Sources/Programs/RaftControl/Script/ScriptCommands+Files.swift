@@ -127,8 +127,8 @@ extension Command {
     }
 
     /// Returns when the script last started or resized the cluster of a data directory.
-    private static func lastUse(of directory: String) -> Int {
-        FileUtilities.modificationTime(of: "\(directory)/members") ?? 0
+    private static func lastUse(of directory: String) -> Duration {
+        FileUtilities.modificationTime(of: "\(directory)/members") ?? .zero
     }
 }
 

@@ -85,7 +85,7 @@ private struct ServiceInspector: Sendable {
     /// systemd.
     ///
     /// As long as they stay the same, the cached `units` are reused.
-    private var modificationTimes: [Int?] = []
+    private var modificationTimes: [Duration?] = []
 
     /// When to ask systemd again about a required device or mount, which changes no unit file.
     private var nextQuery = Instant.zero

@@ -85,12 +85,12 @@ package enum FileUtilities {
         unsafe access(path.systemString, F_OK) != 0 && errno == ENOENT
     }
 
-    /// Returns the time at which a file or directory was last modified, in nanoseconds since 1970,
-    /// or `nil` if it does not exist.
-    package static func modificationTime(of path: String) -> Int? {
+    /// Returns the time at which a file or directory was last modified, as a time since 1970, or
+    /// `nil` if it does not exist.
+    package static func modificationTime(of path: String) -> Duration? {
         var status = stat()
         guard unsafe stat(path.systemString, &status) == 0 else { return nil }
-        return status.st_mtim.tv_sec &* 1_000_000_000 &+ status.st_mtim.tv_nsec
+        return .seconds(status.st_mtim.tv_sec) + .nanoseconds(status.st_mtim.tv_nsec)
     }
 
     /// Returns whether this process may write to the file or directory at this path.

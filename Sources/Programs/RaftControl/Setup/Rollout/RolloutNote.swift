@@ -59,6 +59,15 @@ extension RolloutNote {
         self.init(goal: goal, clusterIDs: state.clusterIDs)
     }
 
+    /// Reads a note from its file, and returns `nil` if there is no valid one.
+    init?(savedAt path: String) {
+        guard let bytes = try? FileUtilities.read(path, atMost: Invitation.maximumSize),
+            let time = FileUtilities.modificationTime(of: path)
+        else { return nil }
+        self.init(bytes)
+        isRecent = WallClock.date - time < .seconds(3_600)
+    }
+
     /// Parses a note, and returns `nil` if it is not valid.
     init?(_ bytes: [UInt8]) {
         guard let json = try? JSONParser.parseValue(bytes), let goal = json["goal"]?.text,
@@ -87,15 +96,7 @@ extension SetupPaths {
 
 extension Rollout {
     /// The note of an earlier rollout that has not finished.
-    var savedNote: RolloutNote? {
-        guard
-            let bytes = try? FileUtilities.read(paths.rolloutNote, atMost: Invitation.maximumSize),
-            var note = RolloutNote(bytes),
-            let time = FileUtilities.modificationTime(of: paths.rolloutNote)
-        else { return nil }
-        note.isRecent = Int(WallClock.millisecondsSince1970 / 1_000) - time < 3_600
-        return note
-    }
+    var savedNote: RolloutNote? { RolloutNote(savedAt: paths.rolloutNote) }
 
     /// Returns `savedNote`, unless it belongs to an earlier cluster with the same name.
     func savedNote(of state: InstalledClusterState) -> RolloutNote? {
