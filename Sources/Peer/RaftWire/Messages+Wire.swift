@@ -59,9 +59,8 @@ extension AppendEntries: WireObject {
             commit: try fields.number("leaderCommit"), cause: fields.electionCause,
             roundTrip: try fields.microsecondsIfPresent("roundTripMicroseconds")
                 .map { min($0, Limits.maximumRoundTrip) },
-            snapshot: try fields.contains("snapshot")
-                ? SnapshotPiece(fields.object("snapshot")) : nil)
-        recentRuns = try fields.recentRuns()
+            snapshot: try fields.nonNullObject("snapshot"))
+        recentRuns = try fields.nonNullObject("runs")
         if fields.contains("stopped") { isStoppedByOperator = try fields.flagIfPresent("stopped") }
         guard hasValidEntries else { throw fields.malformedError("entries") }
     }
@@ -160,12 +159,6 @@ extension RecentRuns: WireObject {
     }
 }
 
-extension FieldReader {
-    fileprivate func recentRuns() throws(WireError) -> RecentRuns? {
-        try contains("runs") ? RecentRuns(object("runs")) : nil
-    }
-}
-
 extension SnapshotPiece: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         let offset: UInt64 = try fields.number("offset")
@@ -207,8 +200,11 @@ extension FieldReader {
         (try? text("cause")).flatMap(ElectionCause.init)
     }
 
-    fileprivate func leaseRelease() throws(WireError) -> LeaseRelease? {
-        try contains("release") ? LeaseRelease(object("release")) : nil
+    /// Reads an object that may be absent, but unlike `objectIfPresent` rejects null.
+    fileprivate func nonNullObject<Object: WireObject>(
+        _ field: String
+    ) throws(WireError) -> Object? {
+        try contains(field) ? Object(object(field)) : nil
     }
 }
 
@@ -225,7 +221,7 @@ extension TimeoutNow: WireObject {
             lease: isLeaseFree ? .zero : lease,
             isLeaderDead: try fields.flagIfPresent("leaderDead"))
         isLeaderDeaf = try fields.flagIfPresent("leaderDeaf")
-        recentRuns = try fields.recentRuns()
+        recentRuns = try fields.nonNullObject("runs")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -259,9 +255,9 @@ extension Probe: WireObject {
             term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
         isLogDamaged = try fields.flagIfPresent("logDamaged")
         requestsLinkCheck = try fields.flagIfPresent("checkLinks")
-        release = try fields.leaseRelease()
+        release = try fields.nonNullObject("release")
         hasCommand = try fields.flagIfPresent("hasCommand")
-        recentRuns = try fields.recentRuns()
+        recentRuns = try fields.nonNullObject("runs")
         rememberedTerm = try fields.numberIfPresent("remembered")
     }
 
@@ -290,9 +286,9 @@ extension Probe.Reply: WireObject {
         hasWholeLog = try fields.contains("wholeLog") ? fields.flag("wholeLog") : nil
         opposesRecovery = try fields.flagIfPresent("opposesRecovery")
         hasCommand = try fields.flagIfPresent("hasCommand")
-        recentRuns = try fields.recentRuns()
+        recentRuns = try fields.nonNullObject("runs")
         ledTerm = try fields.numberIfPresent("led")
-        release = try fields.leaseRelease()
+        release = try fields.nonNullObject("release")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {

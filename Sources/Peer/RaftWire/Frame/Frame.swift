@@ -65,8 +65,7 @@ extension DatagramCodec {
 
     /// Returns whether the sender of a query will answer a challenge to get a health check's output.
     package func wantsCheckOutput(_ query: [UInt8]) -> Bool {
-        guard let document = try? JSONParser.parseDocument(query) else { return false }
-        return (try? FieldReader(document).flagIfPresent("wantsOutput")) == true
+        (try? FieldReader(JSONParser.parseDocument(query)).flagIfPresent("wantsOutput")) == true
     }
 }
 

@@ -32,36 +32,23 @@ struct RPC: Sendable {
 
     /// Whether a client must have the cluster's key to make this call, because the call changes
     /// something or reads protected data.
-    let isPrivileged: Bool
+    var isPrivileged = false
 
     /// The size in bytes to which a client pads a query for this RPC.
     ///
     /// It is zero for RPCs between peers.
-    let queryBytes: Int
+    var queryBytes = 0
+}
 
-    init(
-        name: String, decodeRequest: @escaping @Sendable (FieldReader) throws(WireError) -> Body,
-        decodeReply: @escaping @Sendable (FieldReader) throws(WireError) -> Body
-    ) {
-        self.name = name
-        self.decodeRequest = decodeRequest
-        self.decodeReply = decodeReply
-        isPrivileged = false
-        queryBytes = 0
-    }
-
+extension RPC {
     init<Request: WireObject, Response: WireObject>(
-        _ name: String, _ decodeRequest: @escaping @Sendable (Request) -> Message,
-        _ decodeReply: @escaping @Sendable (Response) -> Message
+        _ name: String, _ request: @escaping @Sendable (Request) -> Message,
+        _ reply: @escaping @Sendable (Response) -> Message
     ) {
-        self.name = name
-        self.decodeRequest = { fields throws(WireError) in
-            .message(decodeRequest(try Request(fields)))
-        }
-        self.decodeReply = { fields throws(WireError) in .message(decodeReply(try Response(fields)))
-        }
-        isPrivileged = false
-        queryBytes = 0
+        self.init(
+            name: name,
+            decodeRequest: { fields throws(WireError) in .message(request(try Request(fields))) },
+            decodeReply: { fields throws(WireError) in .message(reply(try Response(fields))) })
     }
 
     init<Fields: ReplyBody>(
@@ -69,11 +56,10 @@ struct RPC: Sendable {
         isPrivileged: Bool, queryBytes: Int = Limits.queryBytes,
         query: @escaping @Sendable (FieldReader) throws(WireError) -> Query
     ) {
-        self.name = name
-        self.isPrivileged = isPrivileged
-        self.queryBytes = queryBytes
-        decodeRequest = { fields throws(WireError) in .query(try query(fields)) }
-        decodeReply = { fields throws(WireError) in .reply(body(try Fields(fields))) }
+        self.init(
+            name: name, decodeRequest: { fields throws(WireError) in .query(try query(fields)) },
+            decodeReply: { fields throws(WireError) in .reply(body(try Fields(fields))) },
+            isPrivileged: isPrivileged, queryBytes: queryBytes)
     }
 }
 

@@ -4,19 +4,14 @@ package import Raft
 // A membership record uses the same JSON on the disk and on the wire.
 extension MembershipRecord: WireObject {
     package var bytes: [UInt8] {
-        var fields = FieldWriter()
-        do { try write(to: &fields) } catch { preconditionFailure("a record has valid numbers") }
-        return fields.finish()
+        do { return try encoded() } catch { preconditionFailure("a record has valid numbers") }
     }
 
     /// Decodes a membership record from JSON, or returns `nil` if the bytes are not a valid record.
     ///
     /// This initializer never traps, whatever the input.
     package init?(bytes: [UInt8]) {
-        guard let document = try? JSONParser.parseDocument(bytes),
-            let record = try? MembershipRecord(FieldReader(document))
-        else { return nil }
-        self = record
+        try? self.init(FieldReader(JSONParser.parseDocument(bytes)))
     }
 
     init(_ fields: FieldReader) throws(WireError) {

@@ -51,10 +51,7 @@ extension StateReport {
 
     /// Decodes the joined pieces, or returns `nil` if they are not a report.
     package init?(payload: [UInt8]) {
-        guard let document = try? JSONParser.parseDocument(payload),
-            let report = try? StateReport(FieldReader(document))
-        else { return nil }
-        self = report
+        try? self.init(FieldReader(JSONParser.parseDocument(payload)))
     }
 }
 
