@@ -14,7 +14,7 @@ extension PeerDirectory {
         restoreMoves(from: settings)
         forgetOutdatedAddresses(settings.record, ownID: settings.id)
         for index in entries.indices where entries[index].needsLookup {
-            let remembered = book.addresses(of: entries[index].address, found: [])
+            let remembered = book.rememberedAddresses(of: entries[index].address)
             entries[index].endpoints = remembered.filter { peer(at: $0) == nil }
             entries[index].usesRememberedAddress = !entries[index].endpoints.isEmpty
             entries[index].isFirstEndpointProven = !entries[index].endpoints.isEmpty

@@ -328,8 +328,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Returns the peers whose hosts have refused a datagram within the last three seconds.
     func peersWithClosedPort(at now: Instant) -> [NodeID] {
-        entries.filter { $0.lastRefusalTime.map { now - $0 < Self.observationLifetime } ?? false }
-            .map(\.id)
+        ids { $0.lastRefusalTime.map { now - $0 < Self.observationLifetime } ?? false }
     }
 
     /// Returns when a peer was last heard, or `nil` if it has never been heard.
@@ -343,7 +342,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Returns the peers that have been heard since the given time.
     func peersHeard(since instant: Instant) -> [NodeID] {
-        entries.filter { $0.lastHeardTime.map { $0 >= instant } ?? false }.map(\.id)
+        ids { $0.lastHeardTime.map { $0 >= instant } ?? false }
     }
 
     /// Records that a datagram has arrived from a peer.

@@ -11,7 +11,7 @@ extension RaftServer {
     /// if the Raft node is going to probe the peers anyway.
     mutating func probePeersToDetectDiskRollback(_ step: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
-        for peer in node.others { sendProbe(to: peer, &step) }
+        probeOtherMembers(&step)
     }
 
     /// Makes the Raft node start over if this peer's disk was found to be restored from an old

@@ -55,9 +55,7 @@ extension RaftServer {
         case .statePiece(let id, let offset):
             let piece = longReports.piece(
                 of: id, from: offset, client.checkOutputAccess, at: step.now)
-            enqueueReply(
-                encode(.statePiece(piece), for: client), to: client, promisesNothing: true, &step)
-            return nil
+            bytes = encode(.statePiece(piece), for: client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let request): return .store(request, client)
         case .transfer(let target):
@@ -90,14 +88,10 @@ extension RaftServer {
             bytes = membersPage(from: offset, at: step.now).flatMap {
                 encode(.members($0), for: client)
             }
-            enqueueReply(bytes, to: client, promisesNothing: true, &step)
-            return nil
         case .outages(let count):
             bytes = try? codec.encodeOutagePage(
                 outagePage(at: step.now), after: count, from: node.id, sequence: client.sequence,
                 maximumBytes: client.maximumReplyBytes)
-            enqueueReply(bytes, to: client, promisesNothing: true, &step)
-            return nil
         case .leaderChanges(let number, let thenOutages):
             var changes = leaderHistory.changes(after: number, at: step.now)
             for index in changes.indices { changes[index].isAddressOnly = settings.isAddressOnly }
@@ -106,10 +100,8 @@ extension RaftServer {
                 offersOutages: thenOutages && (tracksOutages || outages.hasRecords),
                 from: node.id,
                 sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
-            enqueueReply(bytes, to: client, promisesNothing: true, &step)
-            return nil
         }
-        enqueueReply(bytes, to: client, &step)
+        enqueueReply(bytes, to: client, promisesNothing: !query.changesReceiver, &step)
         return nil
     }
 
