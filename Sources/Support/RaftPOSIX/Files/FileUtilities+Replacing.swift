@@ -180,7 +180,7 @@ extension FileUtilities {
             .write(all: Array(text.utf8), to: path)
     }
 
-    private static func openForWriting(
+    static func openForWriting(
         _ path: String, _ flags: CInt, mode: mode_t = 0
     ) throws(SystemError) -> FileDescriptor {
         try FileDescriptor("open", path) {

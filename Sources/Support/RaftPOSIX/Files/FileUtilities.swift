@@ -58,9 +58,7 @@ package enum FileUtilities {
     /// Returns the names in a directory in no particular order, leaving out those that begin with a
     /// dot.
     package static func names(in directory: String) throws(SystemError) -> [String] {
-        _ = try FileDescriptor("open", directory) {
-            unsafe open(directory.systemString, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        }
+        _ = try LocalFileSystem().openDirectory(directory)
         return directoryEntries(directory)
     }
 
@@ -101,9 +99,7 @@ package enum FileUtilities {
     /// Returns whether the current user owns the file at this path, without following a symbolic
     /// link.
     package static func isOwnedByThisUser(_ path: String) -> Bool {
-        var status = stat()
-        guard unsafe lstat(path.systemString, &status) == 0 else { return false }
-        return status.st_uid == geteuid()
+        (try? FileOwnership(of: path, followsLink: false))?.user == geteuid()
     }
 
     /// Creates a world-readable directory, for example for a web server to serve, unless the
@@ -170,10 +166,7 @@ package enum FileUtilities {
     ///
     /// - Throws: ``SystemError``, if the directory does not exist or the disk is full.
     package static func write(_ text: String, to path: String) throws(SystemError) {
-        let worldReadable = mode_t(S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH)
-        let file = try FileDescriptor("open", path) {
-            unsafe open(path.systemString, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, worldReadable)
-        }
+        let file = try openForWriting(path, O_CREAT | O_TRUNC, mode: 0o644)
         try file.write(all: Array(text.utf8), to: path)
     }
 }

@@ -26,37 +26,29 @@ extension UDPSocket {
     ///
     /// - Throws: ``SystemError``, only if the socket itself is no longer usable.
     package borrowing func receive(maximumBytes: Int) throws(SystemError) -> Datagram? {
+        assert(maximumBytes > 0, "all threads share the empty array")
         for _ in 0..<Self.maximumAttempts {
-            let attempt = attemptToReceive(maximumBytes: maximumBytes)
-            switch attempt {
-            case .success(let datagram): return datagram
-            case .failure(let number) where number.isTemporaryShortage: return nil
-            case .failure(let number) where number.mayBeFromEarlierDatagram: continue
-            case .failure(let number): throw SystemError(call: "recvfrom", number: number)
+            var length = -1
+            var number = ErrorNumber.interrupted
+            var source: SocketAddress?
+            var destination: SocketAddress.Host?
+            let bytes = unsafe [UInt8](unsafeUninitializedCapacity: maximumBytes) { buffer, count in
+                unsafe (length, source, destination) = receiveWithAddresses(into: buffer)
+                number = .last
+                count = min(max(length, 0), maximumBytes)
+            }
+            guard length < 0 else {
+                guard let source else { return nil }
+                return Datagram(
+                    bytes: bytes, source: source, destination: destination,
+                    isTruncated: length > maximumBytes)
+            }
+            if number.isTemporaryShortage { break }
+            guard number.mayBeFromEarlierDatagram else {
+                throw SystemError(call: "recvfrom", number: number)
             }
         }
         return nil
-    }
-
-    private borrowing func attemptToReceive(
-        maximumBytes: Int
-    ) -> Result<Datagram?, ErrorNumber> {
-        assert(maximumBytes > 0, "all threads share the empty array")
-        var length = -1
-        var number = ErrorNumber.interrupted
-        var source: SocketAddress?
-        var destination: SocketAddress.Host?
-        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: maximumBytes) { buffer, count in
-            unsafe (length, source, destination) = receiveWithAddresses(into: buffer)
-            number = .last
-            count = min(max(length, 0), maximumBytes)
-        }
-        guard length >= 0 else { return .failure(number) }
-        guard let source else { return .success(nil) }
-        let isTruncated = length > maximumBytes
-        return .success(
-            Datagram(
-                bytes: bytes, source: source, destination: destination, isTruncated: isTruncated))
     }
 
     /// Receives one datagram into `buffer`, and returns its untruncated length, its source and its

@@ -13,9 +13,8 @@ extension LaunchConfiguration {
     }
 
     private static func isExecutableFile(_ path: String) -> Bool {
-        var status = stat()
-        return unsafe stat(path.systemString, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
-            && access(path.systemString, X_OK) == 0
+        guard (try? FileOwnership(of: path))?.kind == .regular else { return false }
+        return unsafe access(path.systemString, X_OK) == 0
     }
 
     /// Checks a program without starting it, and returns a message that explains why it cannot be

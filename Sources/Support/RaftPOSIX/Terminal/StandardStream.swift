@@ -52,9 +52,8 @@ package enum StandardStream: Hashable, Sendable {
             return nil
         }
         guard status.st_size > 0 else { return true }
-        let number = unsafe open("/proc/self/fd/\(descriptor)", O_RDONLY | O_CLOEXEC)
-        guard number >= 0 else { return nil }
-        let file = FileDescriptor(owning: number)
+        let path = "/proc/self/fd/\(descriptor)"
+        guard let file = try? FileDescriptor(reading: path) else { return nil }
         var byte: UInt8 = 0
         let count = unsafe pread(file.rawValue, &byte, 1, status.st_size - 1)
         return count == 1 ? byte == UInt8(ascii: "\n") : nil
