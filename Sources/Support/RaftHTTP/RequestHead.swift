@@ -179,13 +179,11 @@ private struct HeaderFields {
             }
         case "content-length": contentLengths.append(value)
         case "transfer-encoding": transferEncodings.append(value.lowercased())
-        case "if-match", "if-none-match", "content-range", "content-encoding", "origin",
-            "authorization":
+        case "expect": expectsContinue = value.lowercased() == "100-continue"
+        default:
             // Several lines with the same field name form one comma-separated list (RFC 9110,
             // §5.3).
             values[name] = values[name].map { "\($0), \(value)" } ?? value
-        case "expect": expectsContinue = value.lowercased() == "100-continue"
-        default: return
         }
     }
 
