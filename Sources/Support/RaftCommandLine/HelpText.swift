@@ -8,7 +8,7 @@ extension ProgramSyntax {
     /// A line that is too long is wrapped.
     package func usage(_ name: String? = nil) -> String {
         let command = command(named: name)
-        let words = command.map(usageWords(of:)) ?? usageWords
+        let words = usageWords(of: command)
         let names = [self.name, command?.name].compactMap(\.self)
         let start = "usage: " + names.joined(separator: " ")
         let margin = String(repeating: " ", count: start.count)
@@ -16,15 +16,12 @@ extension ProgramSyntax {
         return start + lines.map { " \($0)" }.joined(separator: "\n" + margin)
     }
 
-    private var usageWords: [String] {
-        let command = commands.isEmpty ? [] : [needsCommand ? "COMMAND" : "[COMMAND]"]
-        return visibleFlags(of: nil).map(\.bracketedSynopsis) + command
-            + (trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
-    }
-
-    private func usageWords(of command: CommandSyntax) -> [String] {
-        command.operands.map(\.synopsis) + visibleFlags(of: command).map(\.bracketedSynopsis)
-            + (command.trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
+    private func usageWords(of command: CommandSyntax?) -> [String] {
+        var words = command?.operands.map(\.synopsis) ?? []
+        words += visibleFlags(of: command).map { "[\($0.synopsis)]" }
+        if command == nil, !commands.isEmpty { words += [needsCommand ? "COMMAND" : "[COMMAND]"] }
+        let rest = command == nil ? trailingArguments : command?.trailingArguments
+        return words + (rest.map { ["[-- \($0.title)]"] } ?? [])
     }
 
     /// The text that `--help` prints for the whole program.
@@ -93,11 +90,6 @@ extension ProgramSyntax {
             return "  \(row.synopsis.padded(to: -width))  \(body)"
         }.joined(separator: "\n")
     }
-}
-
-extension Flag {
-    /// The flag as it appears in the usage line, where brackets show that it is optional.
-    fileprivate var bracketedSynopsis: String { "[\(synopsis)]" }
 }
 
 extension String {
