@@ -34,8 +34,7 @@ extension ClusterConfiguration {
 extension ClusterFile.Peer {
     package init(_ peer: ClusterConfiguration.Peer) {
         self.init(
-            id: peer.id, address: "\(peer.address)",
-            endpoint: SocketAddress(host: peer.address.host, port: peer.address.port),
+            id: peer.id, address: "\(peer.address)", endpoint: peer.address.literal,
             priority: peer.priority)
     }
 }

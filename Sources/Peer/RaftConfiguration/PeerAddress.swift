@@ -23,9 +23,7 @@ package struct PeerAddress: Sendable {
 
     /// Whether the host is `localhost` or a loopback address, and so refers to whichever machine
     /// uses it.
-    package var isLoopback: Bool {
-        isLocalhost || SocketAddress(host: host, port: port)?.isLoopback == true
-    }
+    package var isLoopback: Bool { isLocalhost || literal?.isLoopback == true }
 
     /// The host in a normalized spelling, which is used to compare and hash addresses.
     private let canonicalHost: String
