@@ -34,10 +34,7 @@ package struct AddressSurvey {
     {
         let codec = DatagramCodec(cluster: cluster)
         let deadline = Instant.now + timeout
-        guard
-            let request = try? codec.encode(
-                .query(.state, sequence: sequence), maximumBytes: Query.state.datagramBytes)
-        else { preconditionFailure("every request fits a datagram") }
+        let request = codec.encodeQuery(.state, sequence, in: Query.state.datagramBytes)
         // A machine without IPv6 cannot open such a socket, and those addresses stay silent.
         var sockets: [SocketAddress: SharedUDPSocket] = [:]
         for address in addresses {

@@ -106,7 +106,7 @@ package struct ClientTransport: ~Copyable {
         let index = request.peerIndex
         let sequence = request.sequence
         let wantsCheckOutput = wantsCheckOutput && request.query.asksForState
-        var bytes = encode(
+        var bytes = codec.encodeQuery(
             request.query, sequence, in: request.bytes, wantsCheckOutput: wantsCheckOutput)
         if request.query.changesReceiver {
             let receiver =
@@ -114,7 +114,7 @@ package struct ClientTransport: ~Copyable {
                 ? controlRequests[index]?.receiver : nil
             controlRequests[index] = ControlRequest(
                 sequence: sequence, bytes: bytes, receiver: receiver)
-            bytes = encode(.state, sequence, in: Query.state.datagramBytes)
+            bytes = codec.encodeQuery(.state, sequence, in: Query.state.datagramBytes)
         }
         try peerAddresses.refreshNameLookup(index, at: .now)
         if peerAddresses.recordRequest(to: index, at: .now) >= Self.redirectCheckDelay {
@@ -139,19 +139,6 @@ package struct ClientTransport: ~Copyable {
         controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
         }
-    }
-
-    private func encode(
-        _ query: Query, _ sequence: UInt64, in length: Int, wantsCheckOutput: Bool = false
-    ) -> [UInt8] {
-        let datagram = RaftWire.Datagram.query(query, sequence: sequence)
-        guard
-            let bytes = try? codec.encode(
-                datagram, maximumBytes: length, wantsCheckOutput: wantsCheckOutput)
-        else {
-            preconditionFailure("every request fits a datagram")
-        }
-        return bytes
     }
 
     private mutating func send(_ bytes: [UInt8], to index: Int) {
@@ -319,5 +306,17 @@ extension ClientTransport {
             return
         }
         events.append(.unreachable(reason, index))
+    }
+}
+
+extension DatagramCodec {
+    /// Encodes a client's query, and pads it to `length` bytes.
+    func encodeQuery(
+        _ query: Query, _ sequence: UInt64, in length: Int, wantsCheckOutput: Bool = false
+    ) -> [UInt8] {
+        let datagram = RaftWire.Datagram.query(query, sequence: sequence)
+        let bytes = try? encode(datagram, maximumBytes: length, wantsCheckOutput: wantsCheckOutput)
+        guard let bytes else { preconditionFailure("every request fits a datagram") }
+        return bytes
     }
 }

@@ -23,8 +23,7 @@ extension ClusterClient {
         among indices: [Int], _ policy: RetryPolicy, _ timeout: Duration
     ) throws -> [Int] {
         guard !indices.isEmpty else { return [] }
-        var query = makeQuery(.metrics(after: 0), policy)
-        query.restrict(toPeersAt: indices)
+        var query = makeQuery(.metrics(after: 0), policy, toPeersAt: indices)
         try runQuery(&query, until: .now + timeout) { query in
             indices.allSatisfy { !query.targets[$0].replies.isEmpty }
         }

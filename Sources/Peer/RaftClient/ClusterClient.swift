@@ -9,9 +9,9 @@ package import RaftWire
 /// `raftctl` uses this class to talk to the peers. Methods such as
 /// ``fetchClusterView(asking:until:isEnough:)`` and ``waitForLeader(until:where:)`` run a whole
 /// query, and return a ``ClusterView`` with each peer's state. A caller with its own event loop can
-/// instead create a ``PeerQuery`` with ``makeQuery(_:_:)``, and drive it with `advanceQuery`. The
-/// query decides what to send and when, while ``ClientTransport`` owns the sockets and the
-/// signatures.
+/// instead create a ``PeerQuery`` with ``makeQuery(_:_:toPeersAt:)``, and drive it with
+/// `advanceQuery`. The query decides what to send and when, while ``ClientTransport`` owns the
+/// sockets and the signatures.
 ///
 /// The cluster file is only a starting point. If the peers report other members, or a member at
 /// another address, the client adds them to what it knows. Many methods identify a peer by its
@@ -70,8 +70,7 @@ package final class ClusterClient {
         transport.peerAddresses.copyLearnedAddresses(from: known)
         configuration = other
         silence = SilenceTracker()
-        designatedLocalPeer = localPeer.flatMap { index(of: $0.id) }
-        if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
+        if let localPeer { designateLocalPeer(localPeer.id) }
     }
 
     /// Switches to other keys.
@@ -89,16 +88,19 @@ package final class ClusterClient {
     /// The file descriptors that become readable when `advanceQuery` has input to process.
     package var descriptors: [CInt] { transport.descriptors }
 
-    /// Creates a query to all peers.
+    /// Creates a query to the peers at the given indices, or by default to all peers.
     ///
     /// Nothing is sent until the caller runs or advances the query.
-    package func makeQuery(_ query: Query, _ policy: RetryPolicy = .once) -> PeerQuery {
+    package func makeQuery(
+        _ query: Query, _ policy: RetryPolicy = .once, toPeersAt indices: [Int]? = nil
+    ) -> PeerQuery {
         // The sequence number is random, so that only a program that sees the request can forge a
         // reply.
-        let sequence = UInt64.random(in: 1..<1 << 52)
+        let sequence = AddressSurvey.randomSequence()
         var query = PeerQuery(
             of: configuration.peers.count, query, policy, sequence: sequence, at: .now)
         query.wantsCheckOutput = wantsCheckOutput
+        if let indices { query.restrict(toPeersAt: indices) }
         return query
     }
 
@@ -170,8 +172,7 @@ package final class ClusterClient {
     package func fetchReplies(
         to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
-        var query = self.makeQuery(query)
-        if let indices { query.restrict(toPeersAt: indices) }
+        var query = makeQuery(query, toPeersAt: indices)
         try runSearchingForMovedPeers(&query, until: deadline)
         return query.targets
     }
@@ -181,8 +182,7 @@ package final class ClusterClient {
         to query: Query, ofPeersAt indices: [Int], until deadline: Instant,
         meanwhile body: () throws -> Result
     ) throws -> (targets: [PeerQuery.Target], result: Result) {
-        var query = makeQuery(query)
-        query.restrict(toPeersAt: indices)
+        var query = makeQuery(query, toPeersAt: indices)
         backgroundQuery = query
         defer { backgroundQuery = nil }
         let result = try body()
@@ -197,8 +197,7 @@ package final class ClusterClient {
     package func fetchClusterView(
         ofPeersAt indices: [Int], until deadline: Instant
     ) throws(SystemError) -> ClusterView {
-        var query = makeQuery(.state)
-        query.restrict(toPeersAt: indices)
+        var query = makeQuery(.state, toPeersAt: indices)
         if !indices.isEmpty { try runQuery(&query, until: deadline) }
         return query.makeClusterView(of: configuration, at: .now)
     }
@@ -245,8 +244,7 @@ package final class ClusterClient {
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
-        var query = makeQuery(.lease)
-        query.restrict(toPeersAt: [index])
+        var query = makeQuery(.lease, toPeersAt: [index])
         try runQuery(&query, until: deadline)
         return query.targets[index].hasLease(at: .now)
     }

@@ -7,6 +7,8 @@ package struct PeerView: Hashable, Sendable {
     package enum Status: Hashable, Sendable {
         case answered(StateReport)
         case unreachable(UnreachableReason)
+
+        var report: StateReport? { if case .answered(let report) = self { report } else { nil } }
     }
 
     /// The peer's entry in the client's configuration.
@@ -16,9 +18,7 @@ package struct PeerView: Hashable, Sendable {
 
     package var id: NodeID { peer.id }
 
-    package var report: StateReport? {
-        if case .answered(let report) = status { report } else { nil }
-    }
+    package var report: StateReport? { status.report }
 
     package var unreachableReason: UnreachableReason? {
         if case .unreachable(let reason) = status { reason } else { nil }

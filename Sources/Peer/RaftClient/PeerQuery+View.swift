@@ -14,9 +14,7 @@ extension PeerQuery {
         of configuration: ClusterConfiguration, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> ClusterView {
         let statuses = targets.map { $0.status(at: now, notOlderThan: limit) }
-        let refusing = statuses.flatMap { status -> [NodeID] in
-            if case .answered(let report) = status { report.refusingPeers } else { [] }
-        }
+        let refusing = statuses.compactMap(\.report).flatMap(\.refusingPeers)
         return ClusterView(
             cluster: configuration.cluster,
             peers: configuration.peers.indices.map { index in
@@ -53,10 +51,7 @@ extension PeerQuery {
     /// Returns the latest state report of each peer that has answered this query, however old the
     /// report is.
     package func latestReports(at now: Instant) -> [StateReport] {
-        targets.compactMap { target in
-            let status = target.status(at: now, notOlderThan: nil)
-            return if case .answered(let report) = status { report } else { nil }
-        }
+        targets.compactMap { $0.status(at: now, notOlderThan: nil).report }
     }
 
     private static let recentReplyAge = Duration.milliseconds(250)
