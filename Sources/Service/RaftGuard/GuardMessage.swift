@@ -6,11 +6,18 @@ package protocol GuardMessage: Sendable {
     /// The message encoded as a line of text, without the trailing line feed.
     var line: String { get }
 
-    /// Parses a line that has no trailing line feed, or returns `nil` if the line is malformed.
-    init?(line: Substring)
+    /// Reads a message from the first words of a line, or returns `nil` if they are malformed.
+    static func parse(from words: inout WordScanner) -> Self?
 }
 
 extension GuardMessage {
+    /// Parses a line that has no trailing line feed, or returns `nil` if the line is malformed.
+    package init?(line: Substring) {
+        var words = WordScanner(line)
+        guard let message = Self.parse(from: &words), words.isAtEnd else { return nil }
+        self = message
+    }
+
     /// The encoded message with its trailing line feed, ready to be written to the other process.
     package var bytes: [UInt8] { Array("\(line)\n".utf8) }
 }
@@ -34,7 +41,7 @@ package struct GuardMessageReader<Line: GuardMessage>: Sendable {
 }
 
 /// Reads the space-separated words of a line one at a time.
-struct WordScanner {
+package struct WordScanner {
     private var rest: ArraySlice<Substring>
 
     init(_ line: Substring) { rest = line.split(separator: " ")[...] }

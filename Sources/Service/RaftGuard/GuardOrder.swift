@@ -103,15 +103,7 @@ extension GuardOrder: GuardMessage {
         }
     }
 
-    /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
-    /// order.
-    package init?(line: Substring) {
-        var words = WordScanner(line)
-        guard let order = Self.parse(from: &words), words.isAtEnd else { return nil }
-        self = order
-    }
-
-    private static func parse(from words: inout WordScanner) -> GuardOrder? {
+    package static func parse(from words: inout WordScanner) -> GuardOrder? {
         switch words.next() {
         case "start":
             guard let term = words.readUInt64(), let until = words.readInstant() else { return nil }

@@ -140,15 +140,7 @@ extension GuardReport: GuardMessage {
         }
     }
 
-    /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
-    /// report.
-    package init?(line: Substring) {
-        var words = WordScanner(line)
-        guard let report = Self.parse(from: &words), words.isAtEnd else { return nil }
-        self = report
-    }
-
-    private static func parse(from words: inout WordScanner) -> GuardReport? {
+    package static func parse(from words: inout WordScanner) -> GuardReport? {
         switch words.next() {
         case "ready": return .ready
         case "deactivating": return .deactivating
