@@ -182,7 +182,7 @@ extension Guard {
     ) {
         var run = run
         run.skipsCleanup = true
-        recordCleanupOutcome(of: run, failure: .tookTooLong, &actions)
+        recordCleanupOutcome(after: run.term, failure: .tookTooLong, &actions)
         beginKillingService(run, because: end.reason, at: now, &actions)
     }
 

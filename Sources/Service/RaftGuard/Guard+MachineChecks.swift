@@ -44,13 +44,6 @@ extension Guard {
         machineChecks?.discardRunningCheck(at: now)
     }
 
-    mutating func handleMachineCheckEnd(
-        _ failure: TaskFailure?, at now: Instant, _ actions: inout [GuardAction]
-    ) {
-        let result = machineChecks?.recordCheckEnd(failure, at: now)
-        actions += machineChecks?.takeReports(of: result) ?? []
-    }
-
     mutating func advanceMachineChecks(at now: Instant, _ actions: inout [GuardAction]) {
         // A spare has no clients, so nobody waits for its pass.
         if !isServiceRunning { machineChecks?.endExtraChecks() }

@@ -55,7 +55,7 @@ extension Guard {
         run.skipsCleanup = false
         phase = .running(run, plan.check.map { HealthCheckSchedule($0, from: now) })
         restartHealthChecks(at: now)
-        guard now < leaseUntil - plan.noticeBeforeEnd else { return }
+        guard now < stopSignalTime(of: run) else { return }
         guard !plan.holdsAddress else { return acquireAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))
     }
@@ -73,16 +73,5 @@ extension Guard {
         guard let killAt = cleanupDuringStandby?.killAt, now >= killAt else { return }
         cleanupDuringStandby?.killAt = nil
         actions.append(.kill(.cleanup))
-    }
-
-    /// Reports the outcome of a cleanup that was retried during a standby.
-    ///
-    /// `failure` is `nil` if the cleanup succeeded.
-    mutating func finishCleanupRetry(_ failure: TaskFailure?, _ actions: inout [GuardAction]) {
-        guard let ended = cleanupDuringStandby.take() else { return }
-        let failure = ended.killAt == nil ? .tookTooLong : failure
-        failedCleanupTerm = failure == nil ? nil : ended.term
-        if let failure { actions.append(.report(.cleanupFailed(failure))) }
-        actions.append(.report(.cleanupRetryEnded(hasSucceeded: failure == nil)))
     }
 }

@@ -26,43 +26,40 @@ extension Guard {
         if let stopBy = run.stopBy { stopService(by: stopBy, at: now, &actions) }
     }
 
-    /// Handles a process that could not be started, which counts as a failure of its task.
-    mutating func handleSpawnFailure(
-        _ task: GuardTask, failedWith errno: UInt32, at now: Instant,
-        _ actions: inout [GuardAction]
+    /// Ends a run whose command could not be started.
+    mutating func handleCommandSpawnFailure(_ errno: UInt32, _ actions: inout [GuardAction]) {
+        guard case .starting(let run) = phase else { return }
+        phase = .idle
+        releaseAddress(&actions)
+        actions.append(.report(.cannotStart(run.term, errno: errno)))
+    }
+
+    /// Handles a health check that has exited or could not be started.
+    ///
+    /// `failure` is `nil` if the check passed.
+    mutating func handleCheckEnd(
+        _ failure: TaskFailure?, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        switch (task, phase) {
-        case (.command, .starting(let run)):
-            phase = .idle
-            releaseAddress(&actions)
-            actions.append(.report(.cannotStart(run.term, errno: errno)))
-        case (.check, .running(let run, var schedule?)):
-            let failure = TaskFailure.couldNotStart(errno: errno)
-            applyHealthCheckResult(
-                schedule.recordCheckEnd(failure, at: now), schedule, of: run, at: now, &actions)
-        case (.cleanup, .cleaning(let run, let end, _)):
-            recordCleanupOutcome(of: run, failure: .couldNotStart(errno: errno), &actions)
-            finishRun(run, end, &actions)
-        case (.command, _), (.check, _), (.cleanup, _): break
+        if machineChecks != nil {
+            let result = machineChecks?.recordCheckEnd(failure, at: now)
+            actions += machineChecks?.takeReports(of: result) ?? []
+        } else if case .running(let run, var schedule?) = phase {
+            let result = schedule.recordCheckEnd(failure, at: now)
+            applyHealthCheckResult(result, schedule, of: run, at: now, &actions)
         }
     }
 
-    /// Handles the exit of the command, a health check or a cleanup.
-    mutating func handleTaskEnd(
-        _ task: GuardTask, endedWith end: ProcessEnd, at now: Instant,
-        _ actions: inout [GuardAction]
-    ) {
-        switch (task, phase) {
-        case (.command, _): handleCommandExit(end, at: now, &actions)
-        case (.check, .running(let run, var schedule?)):
-            applyHealthCheckResult(
-                schedule.recordCheckEnd(TaskFailure(end), at: now), schedule, of: run, at: now,
-                &actions
-            )
-        case (.cleanup, .cleaning(let run, let commandEnd, _)):
-            recordCleanupOutcome(of: run, failure: TaskFailure(end), &actions)
-            finishRun(run, commandEnd, &actions)
-        case (.check, _), (.cleanup, _): break
+    /// Handles a cleanup that has exited or could not be started.
+    ///
+    /// `failure` is `nil` if the cleanup succeeded.
+    mutating func handleCleanupEnd(_ failure: TaskFailure?, _ actions: inout [GuardAction]) {
+        if let retry = cleanupDuringStandby.take() {
+            let failure = retry.killAt == nil ? .tookTooLong : failure
+            recordCleanupOutcome(after: retry.term, failure: failure, &actions)
+            actions.append(.report(.cleanupRetryEnded(hasSucceeded: failure == nil)))
+        } else if case .cleaning(let run, let end, _) = phase {
+            recordCleanupOutcome(after: run.term, failure: failure, &actions)
+            finishRun(run, end, &actions)
         }
     }
 
@@ -73,7 +70,7 @@ extension Guard {
     ///
     /// During a requested stop, they get the rest of the stop timeout. The main process may have
     /// been only a shell, and the real service may still be shutting down.
-    private mutating func handleCommandExit(
+    mutating func handleCommandExit(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
         updateRun { $0.exit = end }
@@ -164,9 +161,9 @@ extension Guard {
     ///
     /// `failure` is `nil` if the cleanup succeeded.
     mutating func recordCleanupOutcome(
-        of run: ServiceRun, failure: TaskFailure?, _ actions: inout [GuardAction]
+        after term: Term, failure: TaskFailure?, _ actions: inout [GuardAction]
     ) {
-        failedCleanupTerm = failure == nil ? nil : run.term
+        failedCleanupTerm = failure == nil ? nil : term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
     }
 

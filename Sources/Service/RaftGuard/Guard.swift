@@ -18,8 +18,8 @@ package import Raft
 ///
 /// 1. `superviseRunningService` starts a check whenever the `HealthCheckSchedule` says that one is
 ///    due.
-/// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure. If the
-///    check times out instead, `HealthCheckSchedule.advance(at:)` counts the failure, and
+/// 2. The check's exit arrives in `handleCheckEnd`, which has the schedule count the failure. If
+///    the check times out instead, `HealthCheckSchedule.advance(at:)` counts the failure, and
 ///    `superviseRunningService` kills the check.
 /// 3. `applyHealthCheckResult` reports each counted failure to `raftd`. When the limit is reached
 ///    (by default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
@@ -201,19 +201,16 @@ package struct Guard: Hashable, Sendable {
         case .daemonDied: handleDaemonDeath(at: now, &actions)
         case .spawned(let task, let process):
             handleTaskStart(task, startedAs: process, at: now, &actions)
-        case .spawnFailed(.cleanup, let errno) where cleanupDuringStandby != nil:
-            finishCleanupRetry(.couldNotStart(errno: errno), &actions)
-        case .taskEnded(.cleanup, let end, _) where cleanupDuringStandby != nil:
-            finishCleanupRetry(TaskFailure(end), &actions)
-        case .spawnFailed(.check, let errno) where machineChecks != nil:
-            handleMachineCheckEnd(.couldNotStart(errno: errno), at: now, &actions)
-        case .taskEnded(.check, let end, _) where machineChecks != nil:
-            handleMachineCheckEnd(TaskFailure(end), at: now, &actions)
-        case .spawnFailed(let task, let errno):
-            handleSpawnFailure(task, failedWith: errno, at: now, &actions)
-        case .taskEnded(let task, let end, let leavingOthers):
+        case .spawnFailed(.command, let errno): handleCommandSpawnFailure(errno, &actions)
+        case .spawnFailed(.check, let errno):
+            handleCheckEnd(.couldNotStart(errno: errno), at: now, &actions)
+        case .spawnFailed(.cleanup, let errno):
+            handleCleanupEnd(.couldNotStart(errno: errno), &actions)
+        case .taskEnded(.command, let end, let leavingOthers):
             if leavingOthers { updateRun { $0.hasLeftProcessesRunning = true } }
-            handleTaskEnd(task, endedWith: end, at: now, &actions)
+            handleCommandExit(end, at: now, &actions)
+        case .taskEnded(.check, let end, _): handleCheckEnd(TaskFailure(end), at: now, &actions)
+        case .taskEnded(.cleanup, let end, _): handleCleanupEnd(TaskFailure(end), &actions)
         case .descendantsGone: handleAllDescendantsExited(at: now, &actions)
         case .killRefused(let process, let errno):
             keepLeaseInUse()
