@@ -20,8 +20,6 @@ package struct SortedEntries: Sendable {
 
     package private(set) var count = 0
 
-    package var isEmpty: Bool { count == 0 }
-
     package subscript(key: StoreKey) -> Store.Entry? {
         let (chunk, offset) = position(of: key.bytes)
         return entry(for: key, inChunk: chunk, at: offset)

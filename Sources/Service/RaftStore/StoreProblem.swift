@@ -108,15 +108,20 @@ extension StoreTransaction {
             return StoreProblem(
                 .badRequest, "a request changes each key at most once", key: repeatedKey)
         }
-        switch exceededLimit {
-        case nil: return nil
-        case StoreLimits.requestParts?:
-            return .tooLarge(
-                "a request", limit: StoreLimits.requestParts, "conditions and changes")
-        case StoreLimits.valueBytes?:
-            return .tooLarge("a value", limit: StoreLimits.valueBytes)
-        case let limit?: return .tooLarge("a request", limit: limit, "bytes of keys and values")
+        var bytes = conditions.reduce(0) { $0 + $1.key.bytes.count }
+        for change in changes {
+            bytes += change.key.bytes.count
+            guard case .put(_, let value) = change else { continue }
+            guard value.count <= StoreLimits.valueBytes else {
+                return .tooLarge("a value", limit: StoreLimits.valueBytes)
+            }
+            bytes += value.count
         }
+        guard conditions.count + changes.count <= StoreLimits.requestParts else {
+            return .tooLarge("a request", limit: StoreLimits.requestParts, "conditions and changes")
+        }
+        guard bytes > StoreLimits.requestBytes else { return nil }
+        return .tooLarge("a request", limit: StoreLimits.requestBytes, "bytes of keys and values")
     }
 }
 

@@ -38,7 +38,7 @@ extension StoreTransaction {
     /// exceeds a limit.
     package init?(_ command: [UInt8]) {
         guard let transaction = ByteReader.decodeValue(command, Self.read),
-            transaction.exceededLimit == nil, transaction.repeatedKey == nil
+            transaction.problem == nil
         else { return nil }
         self = transaction
     }

@@ -98,21 +98,6 @@ package struct StoreTransaction: Hashable, Sendable {
         self.changes = changes
     }
 
-    /// The size limit that this transaction exceeds, or `nil` if it is within all ``StoreLimits``.
-    package var exceededLimit: Int? {
-        var bytes = conditions.reduce(0) { $0 + $1.key.bytes.count }
-        for change in changes {
-            bytes += change.key.bytes.count
-            guard case .put(_, let value) = change else { continue }
-            guard value.count <= StoreLimits.valueBytes else { return StoreLimits.valueBytes }
-            bytes += value.count
-        }
-        guard conditions.count + changes.count <= StoreLimits.requestParts else {
-            return StoreLimits.requestParts
-        }
-        return bytes > StoreLimits.requestBytes ? StoreLimits.requestBytes : nil
-    }
-
     /// A key that this transaction would change more than once, or `nil` if there is none.
     package var repeatedKey: StoreKey? {
         // The batches of `delete --prefix` and of an export are sorted, and so need no set.

@@ -58,7 +58,7 @@ struct ImportTests {
             let request = StoreTransaction(
                 term: nil, conditions: batch.map { StoreCondition($0.key, .revision(.zero)) },
                 changes: batch.map { .put($0.key, value: $0.value) })
-            #expect(request.exceededLimit == nil)
+            #expect(request.problem?.limit == nil)
         }
         #expect(batches.count == 12)
     }
@@ -108,7 +108,7 @@ struct ImportTests {
         #expect(problem?.message == "busy; at least 256 of 600 keys were deleted")
         local.requestsLeft = 2
         #expect(try local.delete(prefix: "k") == 344)
-        #expect(local.store.entries.isEmpty)
+        #expect(local.store.keys().isEmpty)
     }
 
     @Test(

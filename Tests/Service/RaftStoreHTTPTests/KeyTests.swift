@@ -88,7 +88,7 @@ struct KeyTests {
         let answer = rig.ask(line)
         #expect(answer?.status == status)
         #expect(answer?.error == error)
-        #expect(rig.store.entries.isEmpty)
+        #expect(rig.store.keys().isEmpty)
     }
 
     @Test("invalid conditional headers are refused and change nothing")
@@ -103,7 +103,7 @@ struct KeyTests {
             let content = #"{"do":[{"put":"a","value":"1"}]}"#
             #expect(rig.ask("POST /store", field, content: content)?.status == 400)
         }
-        #expect(rig.store.entries.isEmpty)
+        #expect(rig.store.keys().isEmpty)
     }
 
     @Test("the longest key and value fit, and one more byte gets a 413 with the limit")

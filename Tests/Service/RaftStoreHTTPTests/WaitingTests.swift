@@ -136,7 +136,7 @@ struct LeaderTests {
         let answer = rig.ask("PUT /store/a", content: "1")
         #expect(answer?.status == 409)
         #expect(answer?.error == "fenced")
-        #expect(rig.store.entries.isEmpty)
+        #expect(rig.store.keys().isEmpty)
     }
 
     @Test("if the leader does not respond for ten seconds, a write gets 504 and a read gets 503")

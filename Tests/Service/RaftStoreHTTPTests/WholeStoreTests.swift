@@ -96,7 +96,7 @@ struct WholeStoreTests {
         let answer = rig.ask("POST /store", content: content)
         #expect(answer?.status == 400)
         #expect(answer?.error == "badRequest")
-        #expect(rig.store.entries.isEmpty)
+        #expect(rig.store.keys().isEmpty)
     }
 
     @Test("the largest allowed transaction is accepted, and a larger one gets a 413 with the limit")

@@ -207,7 +207,7 @@ struct StoreTests {
             (request(many), 256),
         ]
         for (request, limit) in cases {
-            #expect(request.exceededLimit == limit)
+            #expect(request.problem?.limit == limit)
             #expect((StoreTransaction(request.encoded) == nil) == (limit != nil))
         }
         let twice = request([put("a", "1"), .delete("a")])
