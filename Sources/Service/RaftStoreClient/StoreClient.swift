@@ -47,11 +47,6 @@ package struct StoreClient {
         link = ClientLink(confirmation.timing)
     }
 
-    /// Sends a read-only request to the leader, and returns its response.
-    package mutating func read(_ request: StoreRequest) throws -> StoreResponse {
-        try perform(together: [.read(request)])[0]
-    }
-
     /// Applies the changes at most once, provided that the conditions hold.
     ///
     /// If `term` is not `nil`, the changes take effect only in that term.

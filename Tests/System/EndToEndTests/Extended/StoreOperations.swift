@@ -148,7 +148,8 @@ final class DatagramStoreAccess: StoreAccess {
 
     func read(_ key: String) -> StoreAccessResult {
         guard let key = StoreKey(Array(key.utf8)),
-            case .value(let entry)? = try? client.read(.value(key, unless: nil))
+            let responses = try? client.perform(together: [.read(.value(key, unless: nil))]),
+            case .value(let entry)? = responses.first
         else { return .unknown }
         lastReadRevision = entry?.revision ?? .zero
         return .value(entry.map { String(decoding: $0.value, as: UTF8.self) })

@@ -43,9 +43,8 @@ private final class Appender: Sendable {
     }
 
     private func append(_ token: String, _ store: inout StoreClient) -> AppendOutcome? {
-        guard case .value(let entry)? = try? store.read(.value(list, unless: nil)) else {
-            return nil
-        }
+        let responses = try? store.perform(together: [.read(.value(list, unless: nil))])
+        guard case .value(let entry)? = responses?.first else { return nil }
         let isUnchanged = StoreCondition(list, .revision(entry?.revision ?? .zero))
         let value = (entry?.value ?? []) + Array(token.utf8)
         return change(&store, if: isUnchanged, .put(list, value: value))
