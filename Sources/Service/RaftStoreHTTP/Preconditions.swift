@@ -53,14 +53,17 @@ struct Preconditions: Hashable, Sendable {
         ifMatchAccepts(revision) && !ifNoneMatchRejects(revision)
     }
 
-    /// The HTTP status to send instead of a key listing, or `nil` if the preconditions allow the
+    /// The response to send instead of a key listing, or `nil` if the preconditions allow the
     /// listing.
     ///
     /// A listing has no entity tag. So `If-Match` with specific tags gives 412, and `If-None-Match:
     /// *` gives 304.
-    var statusInsteadOfListing: Status? {
-        if case .revisions? = match { return .preconditionFailed }
-        return noneMatch == .any ? .notModified : nil
+    var responseInsteadOfListing: Response? {
+        if case .revisions? = match {
+            let message = "a listing has no ETag that If-Match could name"
+            return Response(StoreProblem(.conflict, message))
+        }
+        return noneMatch == .any ? Response(.notModified) : nil
     }
 
     /// Translates the `If-Match` and `If-None-Match` headers into conditions for a transaction.

@@ -13,7 +13,7 @@ extension Response {
     ///   - isAboutKey: Whether the request's path names the key that caused the error. If so, the
     ///     `ETag` header carries the key's revision.
     init(_ problem: StoreProblem, isAboutKey: Bool = false) {
-        self.init(Status(problem.kind), .json, problem.json + [UInt8(ascii: "\n")])
+        self.init(Status(problem.kind), .json, problem.body)
         guard isAboutKey, let revision = problem.revision, revision > .zero else { return }
         tag = "\(revision)"
     }
@@ -47,7 +47,7 @@ extension Response {
         } else if codings.contains(where: { $0 != "identity" }) {
             let problem = StoreProblem(
                 .badRequest, "Content-Encoding is not supported: send the content as it is")
-            self.init(.unsupportedMediaType, .json, problem.json + [UInt8(ascii: "\n")])
+            self.init(.unsupportedMediaType, .json, problem.body)
         } else {
             return nil
         }
@@ -78,17 +78,6 @@ extension Response {
             self.init(.ok, .bytes, entry.value)
         }
         tag = "\(entry.revision)"
-    }
-
-    /// Creates the response for a key listing whose preconditions fail, or returns `nil` if the
-    /// listing may be sent.
-    init?(insteadOfListingFor read: HTTPStoreRequest.ReadRequest) {
-        switch read.preconditions.statusInsteadOfListing {
-        case nil: return nil
-        case .notModified?: self.init(.notModified)
-        case _?:
-            self.init(StoreProblem(.conflict, "a listing has no ETag that If-Match could name"))
-        }
     }
 
     /// Creates the 304 response for a read that waited for a change until its time ran out.
@@ -143,6 +132,8 @@ extension Status {
 }
 
 extension StoreProblem {
+    fileprivate var body: [UInt8] { json + [UInt8(ascii: "\n")] }
+
     /// The error for a request that the leader did not accept.
     static let busy = StoreProblem(.busy, "the leader is busy, and nothing was done; try again")
 
@@ -179,8 +170,7 @@ extension StoreHTTPHandler {
         let cause =
             "; raftd cannot see this process in /proc, probably because of hidepid or "
             + "ProtectProc=, so if it belongs to the service, run it as root or as the user of raftd"
-        let problem = StoreProblem(.forbidden, isClientVisible ? rule : rule + cause)
-        let body = problem.json + [UInt8(ascii: "\n")]
+        let body = StoreProblem(.forbidden, isClientVisible ? rule : rule + cause).body
         let lines = [
             "HTTP/1.1 403 Forbidden", "Content-Type: application/json",
             "Content-Length: \(body.count)", "Connection: close",
@@ -202,7 +192,7 @@ extension Limits {
         limits.lingerBytes = 1 << 26
         limits.allowedMethodsForPath = { HTTPStoreRequest.allowedMethods(for: $0) }
         limits.makeErrorResponse = { status, method in
-            let body = status.storeProblem(for: method).json + [UInt8(ascii: "\n")]
+            let body = status.storeProblem(for: method).body
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
         }
         return limits

@@ -311,7 +311,7 @@ package struct StoreHTTPHandler: Sendable {
             queueResponse(Response(key, in: store, for: read), to: number, at: now)
             return nil
         case .listing(let prefix, let withValues):
-            if let response = Response(insteadOfListingFor: read) {
+            if let response = read.preconditions.responseInsteadOfListing {
                 queueResponse(response, to: number, at: now)
                 return nil
             }
