@@ -132,6 +132,7 @@ extension LeaderCommand {
     /// `process` is the id of its main process, or 0 if it has none.
     private mutating func handleServiceStarted(_ process: UInt32, _ step: inout ServiceStep) {
         guard let run else { return }
+        self.run?.process = process == 0 ? nil : process
         switch run.stage {
         case .starting:
             enterRunStage(.running, at: step.now)
@@ -140,13 +141,10 @@ extension LeaderCommand {
             unkillableProcess = nil
             if let result = check.machineResult { applyToRun(result, at: step.now) }
             check.forgetMachinePass()
-        case .running:
-            // A unit may replace its main process, as nginx does in an upgrade.
-            self.run?.process = process == 0 ? nil : process
-            return
+        // A unit may replace its main process, as nginx does in an upgrade.
+        case .running: return
         case .stopping: break
         }
-        self.run?.process = process == 0 ? nil : process
         guard !run.isStandby else { return step.log(.standbyStarted(settings.name, process)) }
         self.run?.isLeaseConfirmed = true
         if killedTerm == run.term { killedTerm = nil }

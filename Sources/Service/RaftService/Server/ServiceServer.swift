@@ -179,11 +179,11 @@ package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
             if command == nil { step.log(.cleanupFailed(cleanupProblem)) }
             command?.recordCleanupFailure(cleanupProblem, &step)
         case .command(let command, let ticket):
-            peer.propose(
-                command, ticket: storeHandler.waitingClients.addWriter(.socket(ticket)), &step.peer)
+            let peerTicket = storeHandler.waitingClients.add(.socket(ticket), isChange: true)
+            peer.propose(command, ticket: peerTicket, &step.peer)
         case .read(let ticket):
-            peer.requestLinearizableRead(
-                ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &step.peer)
+            let peerTicket = storeHandler.waitingClients.add(.socket(ticket), isChange: false)
+            peer.requestLinearizableRead(ticket: peerTicket, &step.peer)
         case .readStale(let ticket):
             step.actions.responses.append(
                 ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))

@@ -15,6 +15,8 @@ package struct HTTPKeyListingRequest: Hashable, Sendable {
     /// lease.
     let term: Term
     /// The number that identifies this request among those on the same socket.
+    ///
+    /// Only `==` reads it, so that two clients' identical requests are not mistaken for each other.
     let ticket: UInt64
 
     let request: StoreRequest

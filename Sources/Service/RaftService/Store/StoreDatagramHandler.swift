@@ -43,10 +43,9 @@ struct StoreDatagramHandler: Hashable, Sendable {
         let number: UInt64
         var lastDatagramTime: Instant
         var state: RequestProgress
-        /// The client to which the response will be sent.
-        ///
-        /// It is `nil` until the complete request is passed on for execution.
-        var client: ReplyRecipient?
+        /// The source of the latest datagram, which gets the response because the client's earlier
+        /// port may be closed.
+        var client: ReplyRecipient
 
         enum RequestProgress: Hashable {
             case incomplete(PayloadAssembler)
@@ -96,17 +95,17 @@ struct StoreDatagramHandler: Hashable, Sendable {
             guard makeRoom(for: piece.totalBytes, at: now) else { return .reply(.busy) }
             request = TrackedRequest(
                 number: datagram.requestID, lastDatagramTime: now,
-                state: .incomplete(PayloadAssembler(totalBytes: piece.totalBytes)))
+                state: .incomplete(PayloadAssembler(totalBytes: piece.totalBytes)), client: client)
         }
         request.lastDatagramTime = now
+        request.client = client
         defer { requests.append(request) }
-        return advanceRequest(&request, with: datagram.operation, from: client)
+        return advanceRequest(&request, with: datagram.operation)
     }
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
     private mutating func advanceRequest(
-        _ request: inout TrackedRequest, with part: StoreDatagram.PieceOperation,
-        from client: ReplyRecipient
+        _ request: inout TrackedRequest, with part: StoreDatagram.PieceOperation
     ) -> Action {
         switch (request.state, part) {
         case (.incomplete(var pieces), .request(let piece)):
@@ -117,18 +116,13 @@ struct StoreDatagramHandler: Hashable, Sendable {
             guard let payload = pieces.payload else { return .reply(.incomplete) }
             guard let decoded = StoreRequest(payload) else {
                 request.state = .answered(StoreResponse.notUnderstood.encoded)
-                return advanceRequest(&request, with: part, from: client)
+                return advanceRequest(&request, with: part)
             }
             lastTicket += 1
-            request.client = client
             request.state = .executing(decoded, ticket: lastTicket)
             return .execute(decoded, ticket: lastTicket)
         case (.incomplete, .response): return .reply(.incomplete)
-        case (.executing, _):
-            // The response goes to the source of the latest datagram, because the client's earlier
-            // port may be closed.
-            request.client = client
-            return .reply(.pending)
+        case (.executing, _): return .reply(.pending)
         case (.answered(let response), .request):
             return .reply(.response(PayloadPiece(of: response, at: 0)))
         case (.answered(let response), .response(let from)):
@@ -168,7 +162,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         }
         guard let index = index(ofTicket: ticket) else { return nil }
         requests[index].state = .answered(bytes)
-        return requests[index].client.map { ($0, .response(PayloadPiece(of: bytes, at: 0))) }
+        return (requests[index].client, .response(PayloadPiece(of: bytes, at: 0)))
     }
 
     /// Marks a request as failed, and returns the error reply to send to its client.
@@ -184,7 +178,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         } else {
             requests.remove(at: index)
         }
-        return client.map { ($0, reply) }
+        return (client, reply)
     }
 
     private func index(ofTicket ticket: UInt64) -> Int? {

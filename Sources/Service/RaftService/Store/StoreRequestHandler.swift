@@ -64,13 +64,13 @@ struct StoreRequestHandler: Hashable, Sendable {
         {
         case .reply(let reply): peer.sendStoreReply(reply, to: client, &step.peer)
         case .execute(.change(let request), let ticket):
-            peer.propose(
-                request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &step.peer)
+            let peerTicket = waitingClients.add(.datagram(ticket), isChange: true)
+            peer.propose(request.encoded, ticket: peerTicket, &step.peer)
         // Even a request for the log position is a linearizable read. With an outdated position,
         // the store might reject the client's transaction as too old.
         case .execute(_, let ticket):
-            peer.requestLinearizableRead(
-                ticket: waitingClients.addReader(.datagram(ticket)), &step.peer)
+            let peerTicket = waitingClients.add(.datagram(ticket), isChange: false)
+            peer.requestLinearizableRead(ticket: peerTicket, &step.peer)
         }
     }
 
@@ -152,11 +152,8 @@ struct StoreRequestHandler: Hashable, Sendable {
         case .socket(let request):
             step.actions.listings.append(FinishedKeyListing(request: request, json: listing))
         case .datagram(let ticket, _):
-            guard
-                let reply = datagramHandler.completeRequest(
-                    with: listing, ticket: ticket, at: step.now)
-            else { return }
-            peer.sendStoreReply(reply.report, to: reply.client, &step.peer)
+            let reply = datagramHandler.completeRequest(with: listing, ticket: ticket, at: step.now)
+            if let reply { peer.sendStoreReply(reply.report, to: reply.client, &step.peer) }
         case nil: break
         }
     }

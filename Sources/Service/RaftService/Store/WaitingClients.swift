@@ -39,20 +39,11 @@ struct WaitingClients: Hashable, Sendable {
     /// Only changes that clients sent to this peer are counted.
     private(set) var outcomes: [ChangeOutcome: UInt64] = [:]
 
-    /// Registers a client that wants to change the store, and returns the ticket to use for the
-    /// proposal.
-    mutating func addWriter(_ client: Client) -> UInt64 {
-        register(PendingOperation(client: client, isChange: true))
-    }
-
-    /// Registers a client that wants to read the store, and returns the ticket to use for the read.
-    mutating func addReader(_ client: Client) -> UInt64 {
-        register(PendingOperation(client: client, isChange: false))
-    }
-
-    private mutating func register(_ operation: PendingOperation) -> UInt64 {
+    /// Registers a client that wants to change or read the store, and returns the ticket to use for
+    /// the proposal or the read.
+    mutating func add(_ client: Client, isChange: Bool) -> UInt64 {
         lastTicket += 1
-        operations[lastTicket] = operation
+        operations[lastTicket] = PendingOperation(client: client, isChange: isChange)
         return lastTicket
     }
 
