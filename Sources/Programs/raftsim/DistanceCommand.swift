@@ -1,3 +1,4 @@
+import Raft
 import RaftCommandLine
 import RaftSimulation
 
@@ -68,7 +69,7 @@ enum DistanceCommand {
         guard let duration = Duration(parsing: word, defaultUnit: .milliseconds), duration > .zero,
             duration <= .seconds(10)
         else { return nil }
-        return Int64(duration / .microseconds(1))
+        return duration.microseconds
     }
 
     /// Formats one row of the table of results, with times in milliseconds.
@@ -109,9 +110,6 @@ extension ParsedArguments {
     ///
     /// The result is zero if the flag is absent.
     fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
-        Int64(
-            try (durationValue(flag, in: .zero...limit, unit: .milliseconds) ?? .zero)
-                / .microseconds(1)
-        )
+        try durationValue(flag, in: .zero...limit, unit: .milliseconds)?.microseconds ?? 0
     }
 }

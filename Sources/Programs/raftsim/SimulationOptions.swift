@@ -25,28 +25,22 @@ struct SimulationOptions {
     /// The minimum election timeout for all runs, or `nil` if each seed chooses its own timing.
     let timeout: Duration?
 
-    let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
-    let hasDamagedLinks, combinesFaults: Bool
+    /// The command line, from which the flags without a value are read.
+    private let arguments: ParsedArguments
+
     let showsTrace: Bool
     let showsDetails: Bool
     let pagePath, svgPath: String?
     let requiredFaults, disabledFaults: [FaultKind]
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
+        self.arguments = arguments
         sizes = try arguments.clusterSizes()
         jobs = try arguments.parseCount(.jobs, in: 1...1_024) ?? 1
         seconds = try arguments.parseSeconds(.seconds) ?? 20
         pace = try arguments.parseCount(.pace, in: 1...64) ?? 1
         clients = try arguments.parseCount(.clients, in: 0...64)
         burst = try arguments.parseCount(.burst, in: 1...1_024)
-        hasStandbys = arguments.has(.standby)
-        hasResources = arguments.has(.resources)
-        isFixed = arguments.has(.fixed)
-        checksVerdict = arguments.has(.verdict)
-        hasHiccups = arguments.has(.hiccups)
-        hasDefects = arguments.has(.defects)
-        hasDamagedLinks = arguments.has(.links)
-        combinesFaults = arguments.has(.combined)
         timeout = try arguments.durationValue(
             .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.parseCount(.changes, in: 1...100)
@@ -135,23 +129,26 @@ extension SimulationOptions {
         if let timeout { simulation.settings.useElectionTimeout(timeout) }
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in requiredFaults { simulation.settings.requireFault(kind) }
-        if hasStandbys { simulation.settings.useStandbys() }
-        if hasResources, !hasDefects { simulation.settings.useFloatingAddress() }
-        simulation.settings.recordsMembers = !isFixed
-        simulation.checksVerdict = checksVerdict
-        simulation.checksOutages = checksVerdict && hasDefects
+        if arguments.has(.standby) { simulation.settings.useStandbys() }
+        if arguments.has(.resources), !arguments.has(.defects) {
+            simulation.settings.useFloatingAddress()
+        }
+        simulation.settings.recordsMembers = !arguments.has(.fixed)
+        simulation.checksVerdict = arguments.has(.verdict)
+        simulation.checksOutages = arguments.has(.verdict) && arguments.has(.defects)
         for kind in disabledFaults { simulation.settings.mix[kind] = 0 }
         return simulation
     }
 
     /// Returns the basic simulation for a seed, before options such as `--with` adjust it.
     private func baseSimulation(peers: Int, seed: UInt64) -> Simulation {
-        if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
-        if hasDefects {
-            return Simulation(defectsAmong: peers, seed: seed, hasResources: hasResources)
+        if arguments.has(.hiccups) { return Simulation(hiccupsAmong: peers, seed: seed) }
+        if arguments.has(.defects) {
+            return Simulation(
+                defectsAmong: peers, seed: seed, hasResources: arguments.has(.resources))
         }
-        if hasDamagedLinks { return Simulation(damagedLinksAmong: peers, seed: seed) }
-        if combinesFaults { return Simulation(combinedFaultsAmong: peers, seed: seed) }
+        if arguments.has(.links) { return Simulation(damagedLinksAmong: peers, seed: seed) }
+        if arguments.has(.combined) { return Simulation(combinedFaultsAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
@@ -173,7 +170,8 @@ extension SimulationOptions {
         func commaSeparated(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
-        let hasOwnFaults = hasHiccups || hasDefects || hasDamagedLinks || combinesFaults
+        let modes: [Flag] = [.hiccups, .defects, .links, .combined]
+        let hasOwnFaults = modes.contains(where: arguments.has)
         let values: KeyValuePairs<Flag, String?> = [
             .peers: peers,
             .seconds: changes == nil && !hasOwnFaults ? "\(seconds)" : nil,
@@ -183,12 +181,8 @@ extension SimulationOptions {
             .without: commaSeparated(without),
             .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
         ]
-        let switches: KeyValuePairs<Flag, Bool> = [
-            .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
-            .resources: hasResources, .hiccups: hasHiccups, .defects: hasDefects,
-            .links: hasDamagedLinks, .combined: combinesFaults,
-        ]
+        let switches: [Flag] = [.standby, .fixed, .verdict, .resources] + modes
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
-            + switches.filter(\.value).map(\.key.name)
+            + switches.filter(arguments.has).map(\.name)
     }
 }
