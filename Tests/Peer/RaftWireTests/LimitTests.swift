@@ -70,6 +70,7 @@ struct LimitTests {
         report.diskFault = .rewritten
         report.isShortened = true
         report.isPaused = true
+        report.holdsLease = true
         report.whole = LongReport(id: maximumNumber, totalBytes: LongReport.maximumBytes)
         let bytes = try longNameCodec.encode(
             .reply(.state(report), from: id, sequence: maximumNumber),

@@ -217,7 +217,7 @@ struct LongReportTests {
         let core = try shortened(from: &rig)
         #expect(core.isShortened && core.command?.state == .failingCheck && core.members.count == 3)
         #expect(core.configuration?.membershipHeader != nil && core.version == nil)
-        guard case .state(let least)? = rig.ask(.lease, bytes: 360) else {
+        guard case .state(let least)? = rig.ask(.lease, bytes: 380) else {
             Issue.record("there is no reply")
             return
         }

@@ -50,8 +50,7 @@ extension StateReport {
             configuration: configuration)
         short.isShortened = true
         short.configuration?.membershipHeader = nil
-        // The lease itself makes the flag redundant.
-        short.holdsLease = holdsLease && lease == nil
+        short.holdsLease = holdsLease
         short.isDrained = isDrained
         short.isPaused = isPaused
         short.isDiskFull = isDiskFull
