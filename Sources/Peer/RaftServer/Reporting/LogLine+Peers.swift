@@ -104,7 +104,11 @@ extension LogLine {
     static func peerSilent(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
         let peers = cluster.members.count
         return LogLine(
-            .warning, "peerSilent", [.otherPeer(peer)] + countFields(answering: left, of: peers),
+            .warning, "peerSilent",
+            [
+                .otherPeer(peer), .number("answering", UInt64(left)),
+                .number("peers", UInt64(peers)),
+            ],
             "peer \(peer) does not answer: \(left) of \(peers) left; \(describeRedundancy(left, of: cluster))"
         )
     }
@@ -112,13 +116,13 @@ extension LogLine {
     static func peerAnswersAgain(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
         let peers = cluster.members.count
         return LogLine(
-            .info, "peerBack", [.otherPeer(peer)] + countFields(answering: left, of: peers),
+            .info, "peerBack",
+            [
+                .otherPeer(peer), .number("answering", UInt64(left)),
+                .number("peers", UInt64(peers)),
+            ],
             "peer \(peer) answers again: \(left) of \(peers); \(describeRedundancy(left, of: cluster))"
         )
-    }
-
-    private static func countFields(answering: Int, of peers: Int) -> [LogField] {
-        [.number("answering", UInt64(answering)), .number("peers", UInt64(peers))]
     }
 
     /// Describes how many more peers the cluster can lose, given that `left` peers still answer.
@@ -151,7 +155,10 @@ extension LogLine {
         }
         return LogLine(
             .warning, "leaderless",
-            [.term(node.durable.term)] + countFields(answering: answering, of: peers),
+            [
+                .term(node.durable.term), .number("answering", UInt64(answering)),
+                .number("peers", UInt64(peers)),
+            ],
             "there has been no leader for \(duration.milliseconds / 1_000) s: \(outcome)")
     }
 
