@@ -63,6 +63,7 @@ extension PeerQuery.Target {
         guard let received = replies.last, case .state(var report) = received.reply
         else { return .unreachable(.noAnswer) }
         // The pieces of a long report, and those of the next one, each take another round trip.
+        // With round trips of 100 ms, a joined report may thus be 200 ms older than `limit`.
         let roundTrip = min(received.arrivalTime - received.requestTime, .milliseconds(400))
         let age = now - received.arrivalTime - min(received.timeForPieces, roundTrip) * 2
         if let limit, age > limit { return .unreachable(.noAnswer) }

@@ -58,7 +58,7 @@ struct ReloadState: Hashable, Sendable {
         let until: Instant
     }
 
-    /// Why the last reload was refused, shortened to fit into a reply.
+    /// Why the last reload was refused, cut to `Limits.reportedTextBytes`.
     ///
     /// The value is `nil` if the reload was accepted.
     ///

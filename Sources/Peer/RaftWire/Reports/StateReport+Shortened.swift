@@ -6,7 +6,7 @@ extension StateReport {
     /// The shortened forms of this report, longest first.
     package var shortenedForms: [StateReport] { [withoutDetails, core, minimum] }
 
-    /// The report with the start of its error messages, and without the hints for display.
+    /// The report with each error message cut to 120 characters, and without hints for display.
     private var withoutDetails: StateReport {
         var short = self
         short.isShortened = true
