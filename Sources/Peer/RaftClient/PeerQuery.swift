@@ -39,8 +39,8 @@ package struct PeerQuery: Sendable {
         /// Whether the client has already asked again to leave more room for a state report.
         fileprivate var hasRepeatedLongRequest = false
 
-        /// The shortened state report whose pieces are being fetched, and those that have arrived.
-        fileprivate var longReport: (shortened: ReceivedReply, pieces: PayloadAssembler)?
+        /// The long state report whose pieces are being fetched.
+        fileprivate var longReport: LongReportFetch?
 
         /// The time at which to send the next request.
         ///
@@ -159,9 +159,6 @@ package struct PeerQuery: Sendable {
     /// The longest that a peer that has begun its reply gets for a part, besides the round trip.
     private static let partTimeout = Duration.seconds(2)
 
-    /// How often a client asks for a piece of a long report, before it asks for a new report.
-    private static let attemptsPerPiece = 25
-
     /// The progress of the query for each peer, in the order of the client's configuration.
     package private(set) var targets: [Target]
 
@@ -218,7 +215,9 @@ package struct PeerQuery: Sendable {
             guard let nextSendTime = targets[index].nextSendTime, nextSendTime <= now else {
                 return []
             }
-            if targets[index].longReport != nil, targets[index].attempt == Self.attemptsPerPiece {
+            if targets[index].longReport != nil,
+                targets[index].attempt == LongReportFetch.attemptsPerPiece
+            {
                 targets[index].longReport = nil
                 scheduleRequests([targets[index].query], to: index, at: now)
             }
@@ -276,7 +275,8 @@ package struct PeerQuery: Sendable {
         switch reply {
         case .state(let report) where report.isShortened:
             guard let whole = report.whole else { return askAgainOrAccept(received, index, now) }
-            targets[index].longReport = (received, whole.makeAssembler())
+            targets[index].longReport = LongReportFetch(
+                shortened: received, pieces: whole.makeAssembler())
             scheduleRequests(whole.queries, to: index, at: now)
         case .state: acceptReport(received, from: index, at: now)
         case .statePiece(let piece): addToLongReport(piece, from: index, at: now)
@@ -293,13 +293,9 @@ package struct PeerQuery: Sendable {
         guard case .piece(let piece) = reply else { return askAgainOrAccept(shortened, index, now) }
         targets[index].longReport?.pieces.add(piece)
         guard targets[index].pending.isEmpty else { return }
-        guard let report = targets[index].longReport?.pieces.payload.flatMap(StateReport.init),
-            report.id == shortened.reply.claimedSender
-        else { return askAgainOrAccept(shortened, index, now) }
-        // The report shows the moment of the first reply, so its age and its lease count from then.
-        var whole = shortened
-        whole.reply = .state(report)
-        whole.timeForPieces = now - shortened.arrivalTime
+        guard let whole = targets[index].longReport?.joinedReply(at: now) else {
+            return askAgainOrAccept(shortened, index, now)
+        }
         acceptReport(whole, from: index, at: now)
     }
 
