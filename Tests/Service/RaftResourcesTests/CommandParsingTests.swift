@@ -35,6 +35,25 @@ struct CommandParsingTests {
         }
     }
 
+    @Test("the lines of a here-document are commands only if a shell reads them")
+    func hereDocuments() {
+        let cases: [(script: String, [String])] = [
+            ("cat <<END\ndocker run -d x\nEND\nexec b", ["(cat)", "b"]),
+            ("cat << 'END' >f\ndon't\nEND\nexec b", ["(cat,>f)", "b"]),
+            ("cat<<-\"END\" | tee f\n\tx\n\tEND\nexec b", ["(cat)", "(tee,f)", "b"]),
+            ("a <<A <<B\nx\nA\ny\nB\nb", ["(a)", "(b)"]),
+            ("sh <<END\nb\nEND", ["(sh)", "(b)", "(END)"]),
+            ("cat <<END | su app\nb\nEND", ["(cat)", "(su,app)", "(b)", "(END)"]),
+            ("sh x\ncat <<END\nb\nEND", ["(sh,x)", "(cat)"]),
+            ("a <<<b\nc\nb", ["(a,<<<b)", "(c)", "(b)"]),
+            ("a '<<b'\nc\nb", ["(a,<<b)", "(c)", "(b)"]),
+            ("((n = 1<<2))\nexec b", ["(n,=,1)", "b"]), ("n=$(( (a) << b ))\nexec b", ["b"]),
+        ]
+        for (script, expected) in cases {
+            #expect(programs(in: ["sh", "-c", script]) == expected, "\(script)")
+        }
+    }
+
     @Test("only a shell's -c, or a shell script with a path, is looked into")
     func nestedPrograms() {
         let files = [

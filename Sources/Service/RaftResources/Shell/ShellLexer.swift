@@ -91,7 +91,10 @@ struct ShellLexer {
             if character == "(" { openParentheses += 1 }
             if character == ")" { openParentheses -= 1 }
             endPipeline()
-            if character == "\n" { skipHereDocuments() }
+            if character == "\n" {
+                rest.skipHereDocuments(endingWith: hereDocumentEnds)
+                hereDocumentEnds = []
+            }
         }
     }
 
@@ -177,11 +180,17 @@ struct ShellLexer {
         pipeline = []
         substitutions = []
     }
+}
 
-    private mutating func skipHereDocuments() {
-        for end in hereDocumentEnds {
-            while !rest.isEmpty, readText(upTo: "\n").drop(while: { $0 == "\t" }) != end {}
+extension Substring {
+    /// Skips the lines that follow a command such as `cat <<END`, up to and including `END`.
+    mutating func skipHereDocuments(endingWith ends: [String]) {
+        for end in ends {
+            while !isEmpty {
+                let line = prefix { $0 != "\n" }
+                self = self[line.endIndex...].dropFirst()
+                if line.drop(while: { $0 == "\t" }) == end { break }
+            }
         }
-        hereDocumentEnds = []
     }
 }

@@ -45,6 +45,7 @@ struct ShellCommandParser {
     var isWrapped = false
 
     private static let shells = ["sh", "bash", "dash", "ash"]
+    private static let scriptReaders = shells + ["su", "sudo", "runuser"]
     private static let keywords = [
         "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
     ]
@@ -164,12 +165,14 @@ struct ShellCommandParser {
         return text.split(separator: " ").map(String.init)
     }
 
-    /// Splits a shell script into commands and each command into words, removing quotes and
-    /// comments.
+    /// Splits a shell script into commands and each command into words, removing quotes,
+    /// comments, and here-documents that no shell reads.
     private static func tokenize(_ script: String) -> [[String]] {
         var commands: [[String]] = [[]]
         var word: String?
         var rest = script[...]
+        var firstCommandOfLine = 0
+        var hereDocumentEnds: [String] = []
         func endWord() {
             if let word { commands[commands.count - 1].append(word) }
             word = nil
@@ -192,7 +195,24 @@ struct ShellCommandParser {
             case "&" where word?.last == ">": word?.append(character)
             case "&" where rest.first == ">": endWord()
             case " ", "\t": endWord()
-            case "\n", ";", "&", "|", "(", ")":
+            case "<" where rest.hasPrefix("<") && !rest.hasPrefix("<<") && word?.last != "<":
+                endWord()
+                rest = rest.drop { "<- \t".contains($0) }
+                let end = rest.prefix { !" \t\n;&|<>)".contains($0) }
+                rest = rest[end.endIndex...]
+                hereDocumentEnds.append(end.filter { !"'\"\\".contains($0) })
+            case "\n":
+                endWord()
+                let line = commands[firstCommandOfLine...].joined().map(\.lastPathComponent)
+                if !line.contains(where: scriptReaders.contains) {
+                    rest.skipHereDocuments(endingWith: hereDocumentEnds)
+                }
+                hereDocumentEnds = []
+                firstCommandOfLine = commands.count
+                fallthrough
+            case ";", "&", "|", "(", ")":
+                // In arithmetic such as `((n = 1 << 2))`, the operator has only shifted bits.
+                if character == ")" { hereDocumentEnds = [] }
                 endWord()
                 commands.append([])
             default: word = (word ?? "") + String(character)
