@@ -4,10 +4,10 @@ import Glibc
 extension Account {
     /// Returns a user's name, or its number if it has none.
     package static func name(ofUser id: UInt32) -> String {
-        unsafe withBuffer { buffer in
+        unsafe withBuffer { buffer, size in
             var entry = unsafe passwd()
             var result: UnsafeMutablePointer<passwd>?
-            _ = unsafe getpwuid_r(id, &entry, buffer, bufferSize, &result)
+            _ = unsafe getpwuid_r(id, &entry, buffer, size, &result)
             return unsafe result == nil ? "the user \(id)" : String(systemString: entry.pw_name)
         }
     }
@@ -19,9 +19,6 @@ extension Account {
     package static func members(ofGroup id: UInt32) -> [UInt32] {
         (lookUp(group: id)?.members ?? []).compactMap(userID) + users(withPrimaryGroup: id)
     }
-
-    /// Enough for a group with tens of thousands of members.
-    private static let bufferSize = 1 << 20
 
     /// The C library has only one position in the list of all users.
     private static let enumeration = Locked(())
@@ -39,27 +36,29 @@ extension Account {
     }
 
     private static func userID(named name: String) -> UInt32? {
-        unsafe withBuffer { buffer in
+        unsafe withBuffer { buffer, size in
             var entry = unsafe passwd()
             var result: UnsafeMutablePointer<passwd>?
-            _ = unsafe getpwnam_r(name.systemString, &entry, buffer, bufferSize, &result)
+            _ = unsafe getpwnam_r(name.systemString, &entry, buffer, size, &result)
             return unsafe result == nil ? nil : entry.pw_uid
         }
     }
 
     private static func lookUp(group id: UInt32) -> (name: String, members: [String])? {
-        unsafe withBuffer { buffer in
+        unsafe withBuffer { buffer, size in
             var entry = unsafe Glibc.group()
             var result: UnsafeMutablePointer<Glibc.group>?
-            _ = unsafe getgrgid_r(id, &entry, buffer, bufferSize, &result)
+            _ = unsafe getgrgid_r(id, &entry, buffer, size, &result)
             guard unsafe result != nil else { return nil }
             return unsafe (String(systemString: entry.gr_name), decodeCStringArray(entry.gr_mem))
         }
     }
 
-    private static func withBuffer<Value>(_ body: (UnsafeMutablePointer<CChar>) -> Value) -> Value {
-        let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: bufferSize)
+    /// Lends a buffer and its size, which is enough for a group with tens of thousands of members.
+    static func withBuffer<Value>(_ body: (UnsafeMutablePointer<CChar>, Int) -> Value) -> Value {
+        let size = 1 << 20
+        let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: size)
         defer { unsafe buffer.deallocate() }
-        return unsafe body(buffer)
+        return unsafe body(buffer, size)
     }
 }

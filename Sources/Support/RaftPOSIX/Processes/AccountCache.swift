@@ -16,23 +16,22 @@ package enum Account: Hashable, Sendable {
 
     /// Asks the system's name service, which can block for minutes if it uses the network.
     package func lookUp() -> Status {
-        let size = 1 << 16
-        let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: size)
-        defer { unsafe buffer.deallocate() }
-        switch self {
-        case .user(let name):
-            var entry = unsafe passwd()
-            var result: UnsafeMutablePointer<passwd>?
-            let error = unsafe getpwnam_r(name.systemString, &entry, buffer, size, &result)
-            guard unsafe result != nil else { return Self.status(afterError: error) }
-            return .found(
-                home: unsafe entry.pw_dir.flatMap { unsafe String(validatingCString: $0) })
-        case .group(let name):
-            var entry = unsafe Glibc.group()
-            var result: UnsafeMutablePointer<Glibc.group>?
-            let error = unsafe getgrnam_r(name.systemString, &entry, buffer, size, &result)
-            guard unsafe result != nil else { return Self.status(afterError: error) }
-            return .found(home: nil)
+        unsafe Self.withBuffer { buffer, size in
+            switch self {
+            case .user(let name):
+                var entry = unsafe passwd()
+                var result: UnsafeMutablePointer<passwd>?
+                let error = unsafe getpwnam_r(name.systemString, &entry, buffer, size, &result)
+                guard unsafe result != nil else { return Self.status(afterError: error) }
+                return .found(
+                    home: unsafe entry.pw_dir.flatMap { unsafe String(validatingCString: $0) })
+            case .group(let name):
+                var entry = unsafe Glibc.group()
+                var result: UnsafeMutablePointer<Glibc.group>?
+                let error = unsafe getgrnam_r(name.systemString, &entry, buffer, size, &result)
+                guard unsafe result != nil else { return Self.status(afterError: error) }
+                return .found(home: nil)
+            }
         }
     }
 
