@@ -37,19 +37,12 @@ extension ClusterClient {
     /// The result can change, because a peer may move to another machine.
     package func isLocalPeer(_ id: NodeID) -> Bool { localPeers.contains(id) }
 
-    /// Records the new addresses of peers that have moved, if `event` is a state report that
-    /// mentions any.
+    /// Records the new addresses of the moved peers that a report mentions.
     ///
-    /// The report is used only if one of `queries` is waiting for it, because anybody could forge
-    /// an unsolicited reply.
+    /// Pass only a report that a query has accepted, because anybody could forge an unsolicited one.
     ///
     /// - Returns: The indices of the peers that got a new address.
-    func recordMovedPeers(reportedIn event: PeerQuery.TransportEvent, for queries: [PeerQuery])
-        -> [Int]
-    {
-        guard case .reply(.state(let report), let sender, let sequence) = event,
-            queries.contains(where: { $0.awaitedQuery(sequence, from: sender) != nil })
-        else { return [] }
+    func recordMovedPeers(reportedIn report: StateReport, by sender: Int) -> [Int] {
         // A peer that was started with the new cluster file reports a member at its old address as
         // a foreign peer.
         let missing = report.foreignPeer.flatMap {

@@ -135,9 +135,14 @@ package final class ClusterClient {
         let events = try transport.receiveEvents(
             until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
         for event in events { silence.record(event) }
-        let found = events.flatMap { recordMovedPeers(reportedIn: $0, for: queries) }
+        var found: [Int] = []
         for index in queries.indices {
             for event in events { queries[index].handle(event, at: .now) }
+            for (sender, report) in queries[index].takeFreshReports() {
+                found += recordMovedPeers(reportedIn: report, by: sender)
+            }
+        }
+        for index in queries.indices {
             for peer in found { queries[index].askAgain(peer, at: .now) }
         }
     }
@@ -245,6 +250,8 @@ package final class ClusterClient {
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
         var query = makeQuery(.lease, toPeersAt: [index])
+        // Even the shortest reply has the lease, which could expire during a second round trip.
+        query.wantsWholeReport = false
         try runQuery(&query, until: deadline)
         return query.targets[index].hasLease(at: .now)
     }

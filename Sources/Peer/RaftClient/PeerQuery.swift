@@ -165,6 +165,12 @@ package struct PeerQuery: Sendable {
     /// Whether reports may have the output of a health check, which can hold a secret.
     var wantsCheckOutput = true
 
+    /// Whether a shortened report is worth another round trip to fetch the whole one.
+    var wantsWholeReport = true
+
+    /// The reports that ``takeFreshReports()`` has not returned yet, by the index of their peer.
+    private var freshReports: [Int: StateReport] = [:]
+
     private(set) var policy: RetryPolicy
     private var lastSequence: UInt64
     private let startTime: Instant
@@ -254,6 +260,12 @@ package struct PeerQuery: Sendable {
         }
     }
 
+    /// Returns the state reports that the query has accepted since the last call.
+    mutating func takeFreshReports() -> [Int: StateReport] {
+        defer { freshReports = [:] }
+        return freshReports
+    }
+
     /// Asks a peer again with a long request, unless that has been tried or is no longer needed.
     @discardableResult
     private mutating func repeatLongRequest(to index: Int, at now: Instant) -> Bool {
@@ -273,7 +285,7 @@ package struct PeerQuery: Sendable {
         let received = ReceivedReply(
             reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
         switch reply {
-        case .state(let report) where report.isShortened:
+        case .state(let report) where report.isShortened && wantsWholeReport:
             guard let whole = report.whole else { return askAgainOrAccept(received, index, now) }
             targets[index].longReport = LongReportFetch(
                 shortened: received, pieces: whole.makeAssembler())
@@ -313,6 +325,7 @@ package struct PeerQuery: Sendable {
         var received = received
         received.reply = .state(report)
         targets[index].replies = [received]
+        freshReports[index] = report
         targets[index].longReport = nil
         scheduleNextPollOrStop(index, now)
     }
@@ -364,10 +377,8 @@ package struct PeerQuery: Sendable {
 
     /// Returns what the request with this sequence number asks of the peer at `index`, or `nil` if
     /// the query is not waiting for a reply to it.
-    func awaitedQuery(_ sequence: UInt64, from index: Int) -> Query? {
-        guard targets.indices.contains(index), targets[index].nextSendTime != nil else {
-            return nil
-        }
+    private func awaitedQuery(_ sequence: UInt64, from index: Int) -> Query? {
+        guard targets[index].nextSendTime != nil else { return nil }
         return targets[index].pending.first { $0.sequence == sequence }?.query
     }
 

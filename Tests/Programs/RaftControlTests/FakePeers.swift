@@ -68,6 +68,10 @@ final class FakePeers: Sendable {
         var file: ConfigurationDigest?
         /// Changes each state report before it is sent.
         var editReport: @Sendable (inout StateReport) -> Void = { _ in }
+        /// Whether the peers send only the shortest form of a report, and the rest in pieces.
+        var sendsPieces = false
+        /// The reports whose pieces a client can fetch, with their ids as indices.
+        var longReports: [[UInt8]] = []
         /// Changes the state when a peer has received a query, and before it replies.
         ///
         /// This lets a test change the cluster at an exact step of a command, without timing.
@@ -196,7 +200,11 @@ extension FakePeers.State {
         case .state, .paths, .lease:
             var report = report(of: peer, includesLeaseDuration: query == .lease)
             editReport(&report)
-            return .state(report)
+            return .state(sendsPieces ? shortened(report) : report)
+        case .statePiece(let id, let offset):
+            let piece = PayloadPiece(
+                of: longReports[Int(id)], at: offset, in: LongReport.pieceBytes)
+            return .statePiece(.piece(piece))
         case .transfer where !transferRefusals.isEmpty:
             let reason = transferRefusals.removeFirst()
             return .transfer(controlReply(refusal: reason))
@@ -214,7 +222,7 @@ extension FakePeers.State {
         case .recover: return .recover(change { $0.leader = peer })
         case .leaderChanges:
             return .leaderChanges(LeaderChangePage(changes: [lastChange], hasMore: false))
-        case .outages, .statePiece: return nil
+        case .outages: return nil
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
             return .metrics(MetricsPage(text: text, next: nil))
@@ -225,6 +233,15 @@ extension FakePeers.State {
     /// How often a peer has received a query, including the one that it is about to answer.
     func count(of query: Query, at peer: UInt64) -> Int {
         receivedQueries.count { $0.peer == peer && $0.query == query }
+    }
+
+    private mutating func shortened(_ report: StateReport) -> StateReport {
+        guard var short = report.shortenedForms.last, let payload = report.payload else {
+            return report
+        }
+        short.whole = LongReport(id: UInt64(longReports.count), totalBytes: payload.count)
+        longReports.append(payload)
+        return short
     }
 
     private func digest(of peer: UInt64) -> ConfigurationDigest? {
