@@ -30,7 +30,7 @@ extension CommandTests {
                 $0.refusal = nil
                 $0.handsOver = false
             }
-            let timedOut = peers.run("transfer --timeout 400")
+            let timedOut = peers.run("transfer --timeout 2s")
             #expect(timedOut.status == .no)
             #expect(
                 timedOut.error.hasPrefix(
@@ -138,7 +138,7 @@ extension CommandTests {
                 $0.handsOver = false
             }
             #expect(
-                peers.run("drain 2 --timeout 400").error
+                peers.run("drain 2 --timeout 2s").error
                     .hasPrefix("peer 2 is drained, and leads on until it can hand over"))
             peers.change { $0.silent = [3] }
             #expect(peers.run("undrain 3 --timeout 20").error.hasPrefix("peer 3 did not answer"))

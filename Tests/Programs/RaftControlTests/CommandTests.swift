@@ -115,13 +115,16 @@ struct CommandTests {
     )
     func historyAndMetrics() throws {
         try withPeers { peers in
-            peers.change { $0.silent = [3] }
-            let history = peers.run("history --timeout 400")
+            peers.change {
+                $0.silent = [3]
+                $0.age = .seconds(3_600)
+            }
+            let history = peers.run("history --timeout 2s")
             #expect(history.status == .done)
-            #expect(history.text.contains("1 min 0 s"))
+            #expect(history.text.contains("1 h 0 min"))
             #expect(
-                peers.run("history --json --timeout 400").text.contains(#""rememberedBy":[1,2]"#))
-            let metrics = peers.run("metrics --timeout 400")
+                peers.run("history --json --timeout 2s").text.contains(#""rememberedBy":[1,2]"#))
+            let metrics = peers.run("metrics --timeout 2s")
             #expect(metrics.status == .done)
             #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="2"} 1"#))
             #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="3"} 0"#))

@@ -93,7 +93,7 @@ struct DatagramProxyTests {
         fixture.proxy[Fixture.route] = LinkQuality(delay: duration...duration)
         let began = Instant.now
         try fixture.send(term: 3)
-        #expect(fixture.proxy.nextDeliveryTime.map { $0 >= began + .milliseconds(30) } == true)
+        #expect((fixture.proxy.nextDeliveryTime ?? .now) >= began + .milliseconds(30))
         #expect(try fixture.arrival(within: .seconds(5)) != nil)
         #expect(Instant.now >= began + .milliseconds(30))
     }

@@ -51,6 +51,7 @@ func startedKeyedCluster(
     let cluster = try Cluster(plan)
     try cluster.startAll()
     try cluster.waitUntilAllMayVote()
+    try cluster.waitUntilMembersAreSaved()
     return cluster
 }
 

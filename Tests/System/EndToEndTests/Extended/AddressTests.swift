@@ -20,6 +20,7 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
             let first = try cluster.waitForLeader()
             try cluster[first.leader].kill()
             let second = try cluster.waitForLeader(after: first.term)

@@ -45,6 +45,7 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
             var known = try cluster.waitForLeader()
             try disk.fill()
             for _ in 1...3 {

@@ -55,8 +55,8 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
-            _ = try cluster.waitForCondition("the service", upTo: .seconds(10)) { _ -> String? in
-                cluster.directory.read("ready")
+            try cluster.waitForCondition("the service", upTo: .seconds(10)) { _ in
+                cluster.directory.read("ready").isEmpty ? nil : true
             }
             let transfer = try CompletedProgram(
                 raftctl, ["transfer", "--config", cluster.configurationPath, "--timeout", "20s"])

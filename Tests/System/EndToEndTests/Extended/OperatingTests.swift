@@ -190,6 +190,7 @@ extension RealProcesses {
             for id in cluster.ids { try cluster.directory.write(file, to: "cluster-\(id).json") }
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
             // The other two peers started earlier, so one of them may have been elected.
             if try cluster.waitForLeader().leader != favourite {
                 #expect(try raftctl(cluster, "transfer", "--to", "\(favourite)").exit == .status(0))
@@ -223,11 +224,16 @@ extension RealProcesses {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             let script =
-                "echo $RAFT_ID >>tries; [ $RAFT_ID = 3 ] || exit 1; echo $RAFT_TERM >>runs; "
+                "until [ -e go ]; do sleep 0.01; done; "
+                + "echo $RAFT_ID >>tries; [ $RAFT_ID = 3 ] || exit 1; echo $RAFT_TERM >>runs; "
                 + "exec sleep 1000"
             plan.arguments = ["--on-exit", "resign", "--", "/bin/bash", "-c", script]
             let cluster = try Cluster(plan)
             try cluster.startAll()
+            // Peer 3 must be there before the service fails for the first time.
+            try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
+            try cluster.directory.write("", to: "go")
             let runs = try cluster.waitForCondition("a run on peer 3", upTo: .seconds(10)) { _ in
                 let runs = cluster.directory.read("runs")
                 return runs.hasSuffix("\n") ? runs : nil

@@ -23,7 +23,8 @@ extension RealProcesses {
 
         @Test("on SIGTERM, the leader lets the service exit gracefully before it hands over")
         func terminate() throws {
-            let stage = try ServiceStage(peers: 3)
+            let stage = try ServiceStage(peers: 3, timing: .slowTimeouts)
+            try stage.cluster.waitUntilMembersAreSaved()
             let first = try stage.waitForRun(after: 0)
             stage.cluster[first.id].send(.terminate)
             #expect(

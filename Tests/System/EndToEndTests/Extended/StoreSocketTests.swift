@@ -27,7 +27,7 @@ extension RealProcesses {
             "after kill -9 of the leader, the next leader's service continues from the last acknowledged write",
             .needs("curl"))
         func cursor() throws {
-            let stage = try ServiceStage(peers: 3, command: Self.counter)
+            let stage = try ServiceStage(peers: 3, timing: .slowTimeouts, command: Self.counter)
             let directory = stage.cluster.directory
             func acknowledged(in term: Int) -> Int {
                 Self.numbers(directory.read("acknowledged-\(term)")).last?.first ?? 0

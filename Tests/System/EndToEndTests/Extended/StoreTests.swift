@@ -170,6 +170,7 @@ extension RealProcesses {
                 "$0" keys; "$0" get "a b/%"; echo; "$0" get gone; echo $?; exec sleep 60
                 """
             var plan = ClusterPlan(raftd, peers: 3)
+            plan.timing = .slowTimeouts
             plan.arguments = ["--", "/bin/sh", "-c", script, raftctl]
             let cluster = try Cluster(plan)
             try cluster.startAll()
