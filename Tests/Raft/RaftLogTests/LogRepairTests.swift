@@ -175,6 +175,10 @@ struct LogRepairTests {
     func otherCluster() {
         DamagedPeer(members: [0, 1, 2, 3])
             .expect([1: whole, 2: whole], waits: [1: .leaderless, 2: .leaderless])
+        // Only a leader of the peer's term or a later one has all that the peer helped to commit.
+        DamagedPeer(members: [0, 1, 2, 3])
+            .expect([1: .upTo(9, leads: 3), 2: whole], waits: [1: .leaderless, 2: .leaderless])
+        DamagedPeer(members: [0, 1, 2, 3]).expect([1: .upTo(9, leads: 4), 2: whole])
         DamagedPeer().expect(
             [1: unacquainted, 2: unacquainted], waits: [1: .unacquainted, 2: .unacquainted])
     }

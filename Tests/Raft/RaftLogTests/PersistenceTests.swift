@@ -103,6 +103,18 @@ struct PersistenceTests {
         #expect(node.node.persistedIndex == 1)
     }
 
+    @Test(
+        "a follower does not acknowledge a flush during which it has found its disk rolled back",
+        arguments: [false, true])
+    func rollbackDuringFlush(isRolledBack: Bool) throws {
+        var follower = Scenario.following(1)
+        let append = Event.received(.append(5, by: 1, [entry]), from: 1, sequence: 2)
+        let entries = try #require(follower.stepWithoutDisk(append).saved)
+        if isRolledBack { follower.stepWithoutDisk(.promisesForgotten) }
+        let replies = follower.stepWithoutDisk(.persisted(entries)).messages(to: 1)
+        #expect(replies == (isRolledBack ? [] : [.appended(true, 5, match: 1)]))
+    }
+
     @Test("the leader's own copy of an entry counts toward a majority once it is on disk")
     func ownEntry() {
         var leader = busyLeader()
