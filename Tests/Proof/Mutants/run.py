@@ -18,6 +18,10 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
+
+from order import Suite
+from switches import VARIABLE, Edit, Switches, edited
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.join(HERE, "../../..")
@@ -59,17 +63,24 @@ def joined(tokens):
 
 
 class Bug:
-    """A planted bug: a sentence that describes it, and the changed files."""
+    """A planted bug: a sentence that describes it, and its edits of the sources."""
 
-    def __init__(self, module, sentence, files, tests=()):
+    def __init__(self, module, sentence, edits, tests=()):
         self.module = module
         self.sentence = sentence
-        self.files = files
-        self.tests = [ALGORITHM_TESTS if module == "Raft" else f"{module}Tests", *tests]
+        self.edits = edits
+        self.paths = sorted({edit.path for edit in edits})
+        self.modules = {module, *(re.sub(r"Tests.*", "", name) for name in tests)}
+        # Patterns of tests, which begin with those of the module if it has any.
+        self.tests = list(tests)
+        if module == "Raft":
+            self.tests.insert(0, ALGORITHM_TESTS)
+        elif has_tests(module):
+            self.tests.insert(0, f"{module}Tests")
 
-    @property
-    def modules(self):
-        return {self.module, *(re.sub(r"Tests.*", "", name) for name in self.tests[1:])}
+
+def has_tests(module):
+    return bool(glob.glob(os.path.join(TOP, "Tests/*", f"{module}Tests")))
 
 
 def sources(module):
@@ -115,20 +126,20 @@ def planted(module):
 
 
 def replaced(files, pairs):
-    """The files that change when each old text is replaced by the new one."""
-    spans = []
+    """The edits that replace each old text by the new one."""
+    edits = []
     for old, new in pairs:
         words = joined(token for token in TOKEN.findall(old) if not token.startswith("//"))
         count = sum(file.words.count(words) for file in files)
         if count != 1:
             raise Misfit(f"{count} places have “{old.strip()}”")
         file = next(file for file in files if words in file.words)
-        spans.append((file, *file.span(old), new))
-    texts = {file.path: file.text for file, *_ in spans}
-    for file, start, end, new in sorted(spans, key=lambda span: -span[1]):
-        text = texts[file.path]
-        texts[file.path] = text[:start] + new + text[end:]
-    return texts
+        start, end = file.span(old)
+        # A rule may quote the head of a function, and still change only the body.
+        head = len(os.path.commonprefix([file.text[start:end], new]))
+        tail = len(os.path.commonprefix([file.text[start + head:end][::-1], new[head:][::-1]]))
+        edits.append(Edit(file.path, start + head, end - tail, new[head:len(new) - tail]))
+    return edits
 
 
 # Random changes ------------------------------------------------------------------------------------
@@ -175,8 +186,8 @@ def mutations(module, chance):
 def changed(module, file, number, line):
     lines = file.text.split("\n")
     sentence = f"{file.path}:{number + 1}: {lines[number].strip()}  →  {line.strip() or 'nothing'}"
-    lines[number] = line
-    return Bug(module, sentence, {file.path: "\n".join(lines)})
+    start = sum(len(earlier) + 1 for earlier in lines[:number])
+    return Bug(module, sentence, [Edit(file.path, start, start + len(lines[number]), line)])
 
 
 # The copy ------------------------------------------------------------------------------------------
@@ -197,17 +208,19 @@ class Copy:
             if os.path.isfile(os.path.join(TOP, path)):
                 with open(os.path.join(TOP, path), "rb") as file:
                     self.files[path] = file.read()
+
+    def text(self, path):
+        return self.files[path].decode()
+
+    def plant(self, changed):
+        """Makes the copy the project with these changed files; a file that is right already keeps its date."""
+        files = self.files | {path: text.encode() for path, text in changed.items()}
         for folder, _, names in os.walk(self.folder):
             for name in names:
-                path = os.path.relpath(os.path.join(folder, name), self.folder)
-                if path not in self.files:
-                    os.remove(os.path.join(self.folder, path))
-        self.heal(self.files)
-
-    def heal(self, paths):
-        """Restores files; one that is the same already keeps its date."""
-        for path in paths:
-            self.write(path, self.files[path])
+                if os.path.relpath(os.path.join(folder, name), self.folder) not in files:
+                    os.remove(os.path.join(folder, name))
+        for path, content in files.items():
+            self.write(path, content)
 
     def write(self, path, content):
         target = os.path.join(self.folder, path)
@@ -219,9 +232,9 @@ class Copy:
         with open(target, "wb") as file:
             file.write(content)
 
-    def run(self, modules, limit, *words):
+    def run(self, limit, *words, **variables):
         """Runs a command until it ends, a test fails or the time is up; then kills everything that is left."""
-        environment = dict(os.environ, RAFT_LONG_TESTS="1", RAFT_ONLY=",".join(sorted(modules)))
+        environment = dict(os.environ, RAFT_LONG_TESTS="1", **variables)
         log = os.path.join(self.scratch, "swift.log")
         with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
             process = subprocess.Popen(
@@ -239,33 +252,100 @@ class Copy:
             return 1 if status is None else status, said + reader.read()
 
     def build(self, modules):
+        """The compiler's errors; `None` if the modules and their tests build."""
         status, said = self.run(
-            modules, 1800, "swift", "build", "--build-tests", "-debug-info-format", "none", "--scratch-path", self.built)
-        return None if status == 0 else "\n".join(re.findall(r"^.*error: .*$", said, re.M)[:3]) or said[-500:]
+            3600, "swift", "build", "--build-tests", "-debug-info-format", "none", "--scratch-path", self.built,
+            RAFT_ONLY=",".join(sorted(modules)))
+        return None if status == 0 else "\n".join(re.findall(r"^\S.*error: .*$", said, re.M)) or said[-500:]
 
-    def test(self, bug, limit=900):
-        """The failure that the tests report for a bug; `None` if they pass."""
-        pattern = "^(" + "|".join(bug.tests) + ")"
+    def test(self, options, limit, switch=-1):
+        """The first failure among the tests that the options select; `None` if they pass."""
         # `swift test` would plan the build again, which takes longer than most of the tests.
         program = os.path.join(self.built, "debug/raftPackageTests.xctest")
-        status, said = self.run(bug.modules, limit, program, "--testing-library", "swift-testing", "--filter", pattern)
-        if status == 0 and not re.search(r"Test run with [1-9]", said):
-            sys.exit(f"{pattern} runs no test")
+        status, said = self.run(limit, program, "--testing-library", "swift-testing", *options, **{VARIABLE: str(switch)})
+        if re.search(r"Test run with 0 tests|No matching test", said):
+            sys.exit(f"{' '.join(options)} runs no test")
         failed = FAILURE.findall(said)
         others = re.findall(r"Fatal error: .*|it takes too long", said)
         return None if status == 0 else (failed or others or ["it fails"])[0]
 
 
-def judge(copy, bug, limit):
-    """The test that catches a bug, if there is one; raises `Misfit` if the bug does not compile."""
-    try:
-        for path, text in bug.files.items():
-            copy.write(path, text.encode())
-        if error := copy.build(bug.modules):
-            raise Misfit(f"does not compile: {error}")
-        return copy.test(bug, limit)
-    finally:
-        copy.heal(bug.files)
+class Judge:
+    """Finds the test that catches each bug, and keeps the score."""
+
+    def __init__(self, copy, asked):
+        self.copy = copy
+        self.asked = asked
+        # The tests that the first pattern of a bug selects.
+        self.suites = {}
+        self.tried = Counter()
+        self.caught = Counter()
+        self.earlier = ""
+        if asked.results and os.path.exists(asked.results):
+            with open(asked.results, encoding="utf-8") as file:
+                self.earlier = file.read()
+
+    def was_caught(self, bug):
+        return f"caught\t{bug.module}\t{bug.sentence}\t" in self.earlier
+
+    def check_without_bug(self, bug):
+        """Makes sure that a bug's first tests pass in the last build, and times them."""
+        events = os.path.join(self.copy.scratch, "events.jsonl")
+        options = ["--filter", f"^{bug.tests[0]}", "--no-parallel", "--event-stream-output-path", events]
+        if failed := self.copy.test(options, 3600):
+            sys.exit(f"{bug.module} fails without any bug: {failed}")
+        self.suites[bug.tests[0]] = Suite(events)
+
+    def test(self, bug, switch=-1):
+        suite = self.suites[bug.tests[0]]
+        limit = 3 * suite.seconds + 30 + (600 if len(bug.tests) > 1 else 0)
+        related, quick, slow = suite.stages(f"{bug.sentence} {' '.join(map(os.path.basename, bug.paths))}")
+        stages = ("|".join(f"^{pattern}" for pattern in stage) for stage in (related, quick, bug.tests[1:], slow) if stage)
+        failures = (self.copy.test(["--filter", stage], limit, switch) for stage in stages)
+        self.record(bug, next(filter(None, failures), None))
+
+    def record(self, bug, failure):
+        self.tried[bug.module] += 1
+        self.caught[bug.module] += failure is not None
+        line = f"{'caught' if failure else 'SURVIVES'}\t{bug.module}\t{bug.sentence}\t{failure or ''}"
+        if not failure or self.asked.random:
+            print(line.replace("\t", "  "), flush=True)
+        if self.asked.results:
+            with open(self.asked.results, "a", encoding="utf-8") as file:
+                print(line, file=file)
+
+    def try_in_one_build(self, bugs):
+        """Tries the bugs that can be switched on at run time, and returns the others."""
+        texts = {path: self.copy.text(path) for bug in bugs for path in bug.paths}
+        switches = Switches(texts, [(bug.module, bug.edits) for bug in bugs])
+        while switches.bugs:
+            self.copy.plant(switches.files())
+            errors = self.copy.build({module for number in switches.bugs for module in bugs[number].modules})
+            if not errors:
+                break
+            if not switches.remove_refused(errors):
+                sys.exit(f"the copy does not build: {errors}")
+        # A bug that is caught already stays in the build, so that a run can continue without compiling.
+        for number, bug in enumerate(bugs):
+            if number in switches.bugs and not self.was_caught(bug):
+                if bug.tests[0] not in self.suites:
+                    self.check_without_bug(bug)
+                self.test(bug, switch=number)
+        return [bug for number, bug in enumerate(bugs) if number not in switches.bugs and not self.was_caught(bug)]
+
+    def try_in_own_build(self, bug):
+        if bug.tests[0] not in self.suites:
+            self.copy.plant({})
+            if errors := self.copy.build(bug.modules):
+                sys.exit(f"{bug.module} does not build: {errors}")
+            self.check_without_bug(bug)
+        self.copy.plant({
+            path: edited(self.copy.text(path), [edit for edit in bug.edits if edit.path == path]) for path in bug.paths})
+        if not (errors := self.copy.build(bug.modules)):
+            self.test(bug)
+        elif not self.asked.random:
+            print(f"does not compile: {errors}")
+            self.record(bug, None)
 
 
 # The command ---------------------------------------------------------------------------------------
@@ -284,59 +364,33 @@ def arguments():
     parser.add_argument("--scratch", default=os.path.join(TOP, ".build-mutants"), metavar="DIR")
     asked = parser.parse_args()
     for module in asked.modules:
-        if module not in known and not glob.glob(os.path.join(TOP, "Tests/*", f"{module}Tests")):
+        if module not in known and not has_tests(module):
             parser.exit(64, f"run.py: {module} has no tests\n")
     asked.modules = asked.modules or known
     return asked
 
 
 def chosen(module, asked, chance):
-    """The bugs of a module to try."""
-    if asked.random:
-        return mutations(module, chance)
+    """The rules of a module to try."""
     bugs = [bug for bug in planted(module) if isinstance(bug, Bug) and asked.words in bug.sentence]
-    if asked.results and os.path.exists(asked.results):
-        with open(asked.results, encoding="utf-8") as file:
-            earlier = file.read()
-        bugs = [bug for bug in bugs if f"caught\t{module}\t{bug.sentence}\t" not in earlier]
     if asked.count:
         bugs = [bug for bug in bugs if "EndToEndTests" not in bug.modules]
         bugs = chance.sample(bugs, min(asked.count, len(bugs)))
     # Neighbours in this order mostly need the same modules and files compiled.
-    return sorted(bugs, key=lambda bug: (len(bug.modules), sorted(bug.modules), sorted(bug.files)))
+    return sorted(bugs, key=lambda bug: (len(bug.modules), sorted(bug.modules), bug.paths))
 
 
-def examine(copy, module, asked, chance):
-    """Tries the bugs of a module; returns how many were tried and how many caught."""
-    bugs = chosen(module, asked, chance)
-    sound = Bug(module, "", {})
-    if error := copy.build(sound.modules):
-        sys.exit(f"{module} does not build: {error}")
-    began = time.monotonic()
-    if failed := copy.test(sound):
-        sys.exit(f"{module} fails without any bug: {failed}")
-    limit = 3 * (time.monotonic() - began) + 30
-    tried = caught = 0
-    for bug in bugs:
-        try:
-            found = judge(copy, bug, limit + (600 if len(bug.tests) > 1 else 0))
-        except Misfit as misfit:
-            if asked.random:
-                continue
-            found = None
-            print(misfit)
-        tried += 1
-        caught += found is not None
-        line = f"{'caught' if found else 'SURVIVES'}\t{module}\t{bug.sentence}\t{found or ''}"
-        if not found or asked.random:
-            print(line.replace("\t", "  "), flush=True)
-        if asked.results:
-            with open(asked.results, "a", encoding="utf-8") as file:
-                print(line, file=file)
-        if asked.random and tried == (asked.count or 20):
-            break
-    print(f"{module}: {caught} of {tried} caught", flush=True)
-    return tried, caught
+def examine(judge, asked, chance):
+    if asked.random:
+        for module in asked.modules:
+            for bug in mutations(module, chance):
+                judge.try_in_own_build(bug)
+                if judge.tried[module] == (asked.count or 20):
+                    break
+    else:
+        bugs = [bug for module in asked.modules for bug in chosen(module, asked, chance)]
+        for bug in judge.try_in_one_build(bugs):
+            judge.try_in_own_build(bug)
 
 
 def main():
@@ -350,11 +404,13 @@ def main():
         sys.exit("swift is needed")
     print(f"--seed {asked.seed}", flush=True)
     chance = random.Random(asked.seed)
-    copy = Copy(os.path.abspath(asked.scratch))
+    judge = Judge(Copy(os.path.abspath(asked.scratch)), asked)
     # A test that is killed cannot remove its files.
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as os.environ["TMPDIR"]:
-        results = [examine(copy, module, asked, chance) for module in asked.modules]
-    return 0 if all(tried == caught for tried, caught in results) else 1
+        examine(judge, asked, chance)
+    for module in asked.modules:
+        print(f"{module}: {judge.caught[module]} of {judge.tried[module]} caught")
+    return 0 if judge.caught == judge.tried else 1
 
 
 if __name__ == "__main__":
