@@ -106,6 +106,16 @@ struct StateMachineTests {
             ])
     }
 
+    @Test("a leader whose lease has expired lets a client read only after a majority has answered")
+    func readWithoutLease() throws {
+        var leader = leader()
+        leader.now = try leader.now + #require(leader.server.node.lease(at: leader.now))
+        #expect(leader.take(.read(ticket: 3)).responses == [])
+        leader.take(.tick)
+        leader.replyAsPeers([2])
+        #expect(leader.actions.responses == [ClientResponse(ticket: 3, outcome: .readable)])
+    }
+
     @Test("a command's outcome is unknown if leadership ends before it commits")
     func unknown() {
         var leader = leader()

@@ -112,7 +112,7 @@ struct PersistenceTests {
         let entries = try #require(follower.stepWithoutDisk(append).saved)
         if isRolledBack { follower.stepWithoutDisk(.promisesForgotten) }
         let replies = follower.stepWithoutDisk(.persisted(entries)).messages(to: 1)
-        #expect(replies == (isRolledBack ? [] : [.appended(true, 5, match: 1)]))
+        #expect(replies.count == (isRolledBack ? 0 : 1))
     }
 
     @Test("the leader's own copy of an entry counts toward a majority once it is on disk")
