@@ -54,6 +54,15 @@ struct CommandTests {
         }
     }
 
+    @Test("raftctl leader --here fetches no pieces after it has asked for the lease")
+    func leaseWithoutPieces() throws {
+        try withFakePeers(.init(sendsPieces: true)) { peers in
+            #expect(peers.run("leader --here 1").status == .done)
+            let later = peers.queries(receivedBy: 1).drop { $0 != .lease }
+            #expect(Set(later) == [.lease])
+        }
+    }
+
     @Test(
         "raftctl leader prints the leader, and leader --here tests whether the local peer holds the lease"
     )

@@ -374,7 +374,7 @@ def chosen(module, asked, chance):
     """The rules of a module to try."""
     bugs = [bug for bug in planted(module) if isinstance(bug, Bug) and asked.words in bug.sentence]
     if asked.count:
-        bugs = [bug for bug in bugs if "EndToEndTests" not in bug.modules]
+        bugs = [bug for bug in bugs if "EndToEnd" not in bug.modules]
         bugs = chance.sample(bugs, min(asked.count, len(bugs)))
     # Neighbours in this order mostly need the same modules and files compiled.
     return sorted(bugs, key=lambda bug: (len(bug.modules), sorted(bug.modules), bug.paths))

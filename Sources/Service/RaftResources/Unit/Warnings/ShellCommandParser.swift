@@ -45,6 +45,7 @@ struct ShellCommandParser {
     var isWrapped = false
 
     private static let shells = ["sh", "bash", "dash", "ash"]
+    /// Programs that run their input, so that the lines after `su app <<END` are commands.
     private static let scriptReaders = shells + ["su", "sudo", "runuser"]
     private static let keywords = [
         "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
