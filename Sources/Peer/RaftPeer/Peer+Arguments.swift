@@ -104,7 +104,8 @@ extension Peer {
             // Lock the directory first, so that a wrong argument cannot overwrite another peer's
             // files.
             let files = try PeerFiles(
-                id, of: file, directory: dataDirectory, keys: ring, lockTimeout: .zero)
+                id, of: file, directory: dataDirectory, keys: ring,
+                lockTimeout: PeerThread.releaseTimeout)
             if let keyFile = file.keyFile {
                 try FileUtilities.installFile(keyLines, at: keyFile, permissions: 0o600)
             }

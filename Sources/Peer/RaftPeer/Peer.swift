@@ -66,7 +66,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         try self.init(machine, cluster, at: configuration, id: id, listen, keyFile: keyFile, log) {
             try PeerFiles(
                 id, of: cluster, directory: dataDirectory, keys: PeerFiles.loadKeys(from: keyFile),
-                lockTimeout: .zero)
+                lockTimeout: PeerThread.releaseTimeout)
         }
     }
 

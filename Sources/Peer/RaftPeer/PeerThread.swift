@@ -28,6 +28,11 @@ struct PeerThread: Host, ~Copyable {
     private var pendingCalls = PendingCalls()
     private var nextActivitySampleTime = Instant.zero
 
+    /// How long a peer waits for its data directory or its port.
+    ///
+    /// A child that the program spawns has copies of a stopped peer's descriptors until its `exec`.
+    static let releaseTimeout = Duration.seconds(1)
+
     private static let missingKey = PeerError.failed(
         "found no cluster to join, and creates none without a signing key; pass every peer the "
             + "same key from raftctl keygen, as keys: or keyFile:. If you trust everybody who can "
@@ -59,7 +64,8 @@ struct PeerThread: Host, ~Copyable {
     ) throws {
         guard
             let binding = try BoundSockets.bindSockets(
-                files, listening: listening, timeout: .zero, unless: { mailbox.hasStopRequest })
+                files, listening: listening, timeout: releaseTimeout,
+                unless: { mailbox.hasStopRequest })
         else { return }
         var settings = files.settings
         var generator = SystemGenerator()
