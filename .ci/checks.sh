@@ -4,8 +4,9 @@
 # .ci/run sets `step` to the name of the running step, and `state` to a directory for temporary files.
 # shellcheck disable=SC2154
 
-# Runs a Python script, whose lines appear as it prints them.
-py() { python3 -u "$@"; }
+# Runs a Python script, whose lines appear as it prints them. A background job would pass on an ignored SIGINT, with
+# which the tests of Ctrl-C fail.
+py() { env --default-signal=INT python3 -u "$@"; }
 
 # The sources ---------------------------------------------------------------------------------------
 
