@@ -1,3 +1,4 @@
+import RaftPOSIX
 import Raft
 import RaftConfiguration
 import RaftWire
@@ -399,6 +400,23 @@ struct MembersTests {
             verify(peers.requests, are: "1: recover(gone: [2, 3])")
             try peers.setMembers([1, 2, 3])
             peers.change { for index in 1...2 { $0.record?.members[index].status = .lost } }
+            verify(
+                peers.transcript("recover --gone 2,3"),
+                is: "the only member is peer 1; peer 1 leads term 4")
+        }
+    }
+
+    @Test("a repeated recovery succeeds although the survivor is slow to send its members")
+    func distantSurvivor() throws {
+        try withFakePeers { peers in
+            try peers.list([1])
+            try peers.setMembers([1, 2, 3])
+            peers.change {
+                for index in 1...2 { $0.record?.members[index].status = .lost }
+                $0.onQuery = { _, _, query in
+                    if query == .members(from: nil) { Poll.sleep(for: .milliseconds(150)) }
+                }
+            }
             verify(
                 peers.transcript("recover --gone 2,3"),
                 is: "the only member is peer 1; peer 1 leads term 4")

@@ -44,12 +44,12 @@ extension Command {
             flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
     ) { baseContext in
         let client = try baseContext.makeClient()
-        let record = try baseContext.fetchNewestRecord(client)
-        let gone = try baseContext.lostMemberIDs(consulting: record)
         // Allow three election timeouts for the recovery to begin, and one for the election that
         // follows.
         let context = baseContext.withDefaultTimeout(.seconds(15))
             .extendingDefaultTimeout(forElectionTimeouts: 4, of: client.configuration.timing)
+        let record = try context.fetchNewestRecord(client)
+        let gone = try baseContext.lostMemberIDs(consulting: record)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
             throw try context.errorForListedPeer(id, client)
@@ -100,9 +100,10 @@ extension MembershipRecord {
 }
 
 extension CommandContext {
+    /// Asks the remaining peers for their membership records, which takes two round trips.
     fileprivate func fetchNewestRecord(_ client: ClusterClient) throws -> MembershipRecord? {
         let reports = try client.fetchMembersReports(
-            until: .now + min(timeout / 4, .milliseconds(400)))
+            until: .now + min(timeout / 4, .milliseconds(800)))
         return MembersStatus(client.configuration, reports).record
     }
 
