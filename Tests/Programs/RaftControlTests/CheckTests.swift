@@ -40,13 +40,13 @@ struct CheckTests {
     @Test("raftctl check lists what it has checked, and warns of an even number or a single peer")
     func checklist() throws {
         try withFakePeers { peers in
-            try peers.list([1, 2])
+            try peers.listWithSlowTiming([1, 2])
             verify(
                 peers.transcript("check --timeout 20s").withoutDurations,
                 is: """
                     ✓ demo.json: cluster demo, 2 peers
-                    ✓ a leader sends a heartbeat every 100 ms; after 300 to 600 ms without one, \
-                    another is elected
+                    ✓ a leader sends a heartbeat every 1000 ms; after 3000 to 4500 ms without \
+                    one, another is elected
                     ✓ all peers have priority 1
                     ✓ peer 1 at 127.0.0.1:50001 answers in T: leader in term 4
                     ✓ peer 2 at 127.0.0.1:50002 answers in T: follower in term 4
@@ -62,6 +62,7 @@ struct CheckTests {
     @Test("the last line repeats the worst finding only in a pipe", arguments: [false, true])
     func lastLine(isTerminal: Bool) throws {
         try withFakePeers { peers in
+            try peers.listWithSlowTiming()
             peers.change { $0.editReport = { $0.isDrained = $0.id == NodeID(3) } }
             let output = CapturedOutput(isTerminal: isTerminal)
             _ = try Command.check.run(peers.context("check --timeout 20s", on: output))
@@ -73,6 +74,7 @@ struct CheckTests {
     @Test("raftctl check passes with a warning if the followers are still testing their path")
     func unfinishedPathTest() throws {
         try withFakePeers { peers in
+            try peers.listWithSlowTiming()
             peers.change {
                 $0.editReport = { $0.membersBeingProbed = $0.id == NodeID(2) ? [NodeID(3)] : [] }
                 // Peer 2 answers only once, because a later reply would show that the path is cut.
@@ -101,6 +103,7 @@ struct CheckTests {
     @Test("raftctl check passes with a warning if a peer falls silent before the large datagrams")
     func unfinishedDatagramTest() throws {
         try withFakePeers { peers in
+            try peers.listWithSlowTiming()
             peers.change {
                 $0.onQuery = { state, _, query in
                     if case .metrics = query { state.silent = [3] }

@@ -14,14 +14,17 @@ extension CommandTests {
     )
     func transfer() throws {
         try withPeers { peers in
-            #expect(peers.run("transfer --to 1").text == "peer 1 leads term 4 already\n")
-            let next = peers.run("transfer")
+            #expect(
+                peers.run("transfer --to 1 --timeout 20s").text == "peer 1 leads term 4 already\n")
+            let next = peers.run("transfer --timeout 20s")
             #expect(next.status == .done)
             #expect(next.text.hasPrefix("peer 2 leads term 5; peer 1 handed over in "))
             #expect(peers.queries(receivedBy: 1).filter { $0 == .transfer(to: nil) }.count == 1)
-            #expect(peers.run("transfer --to 1 --json").text.hasSuffix(#","term":6}"# + "\n"))
+            #expect(
+                peers.run("transfer --to 1 --json --timeout 20s").text.hasSuffix(
+                    #","term":6}"# + "\n"))
             peers.change { $0.refusal = "it is busy" }
-            let refused = peers.run("transfer")
+            let refused = peers.run("transfer --timeout 20s")
             #expect(
                 refused
                     == Outcome(
@@ -56,8 +59,11 @@ extension CommandTests {
                 $0.refusal = nil
                 $0.transferRefusals = ["it is busy", reason]
             }
-            #expect(peers.run("transfer --to 2").error == "peer 1 does not hand over: it is busy")
-            #expect(peers.run("transfer --to 2").text.hasPrefix("peer 2 leads term 5; "))
+            #expect(
+                peers.run("transfer --to 2 --timeout 20s").error
+                    == "peer 1 does not hand over: it is busy")
+            #expect(
+                peers.run("transfer --to 2 --timeout 20s").text.hasPrefix("peer 2 leads term 5; "))
         }
     }
 
@@ -121,18 +127,24 @@ extension CommandTests {
     @Test("drain, undrain and vouch send their request to the given peer, and print the result")
     func steering() throws {
         try withPeers { peers in
-            #expect(peers.run("drain 3").text == "peer 3 is drained; peer 1 leads term 4\n")
-            #expect(peers.run("drain 1").text == "peer 1 is drained; peer 2 leads term 5\n")
-            #expect(peers.run("undrain 3").text == "peer 3 may lead; peer 2 leads term 5\n")
+            #expect(
+                peers.run("drain 3 --timeout 20s").text
+                    == "peer 3 is drained; peer 1 leads term 4\n")
+            #expect(
+                peers.run("drain 1 --timeout 20s").text
+                    == "peer 1 is drained; peer 2 leads term 5\n")
+            #expect(
+                peers.run("undrain 3 --timeout 20s").text
+                    == "peer 3 may lead; peer 2 leads term 5\n")
             #expect(peers.change { $0.drained } == [1])
-            #expect(peers.run("vouch 3 --never-ran").text == "peer 3 may vote\n")
+            #expect(peers.run("vouch 3 --never-ran --timeout 20s").text == "peer 3 may vote\n")
             #expect(peers.queries(receivedBy: 3).filter(\.isPrivileged).last == .vouch)
             #expect(peers.run("vouch 3").status == .usage)
             #expect(
                 peers.run("drain").error.hasPrefix(
                     "peers 1, 2 and 3 have an address of this machine"))
             peers.change { $0.refusal = "no" }
-            #expect(peers.run("drain 3").error == "peer 3 refuses: no")
+            #expect(peers.run("drain 3 --timeout 20s").error == "peer 3 refuses: no")
             peers.change {
                 $0.refusal = nil
                 $0.handsOver = false

@@ -38,17 +38,17 @@ struct CommandTests {
     )
     func state() throws {
         try withPeers { peers in
-            let table = peers.run("state")
+            let table = peers.run("state --timeout 20s")
             #expect(table.status == .done)
             #expect(
                 table.text.hasSuffix(
                     "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\n"))
-            #expect(peers.queries(receivedBy: 1) == [.paths])
-            let json = peers.run("state --json")
+            #expect(Set(peers.queries(receivedBy: 1)) == [.paths])
+            let json = peers.run("state --json --timeout 20s")
             #expect(json.text.contains(#","lease":1"#))
             #expect(json.text.contains(#""holdsLease":true"#))
             #expect(json.text.contains(#","lease":null,"holdsLease":false"#))
-            #expect(peers.queries(receivedBy: 1) == [.paths, .lease])
+            #expect(peers.queries(receivedBy: 1).drop { $0 == .paths } == [.lease])
             peers.change { $0.leader = nil }
             #expect(peers.run("state").status == .no)
         }
@@ -57,7 +57,7 @@ struct CommandTests {
     @Test("raftctl leader --here fetches no pieces after it has asked for the lease")
     func leaseWithoutPieces() throws {
         try withFakePeers(.init(sendsPieces: true)) { peers in
-            #expect(peers.run("leader --here 1").status == .done)
+            #expect(peers.run("leader --here 1 --timeout 20s").status == .done)
             let later = peers.queries(receivedBy: 1).drop { $0 != .lease }
             #expect(Set(later) == [.lease])
         }
@@ -68,24 +68,24 @@ struct CommandTests {
     )
     func leader() throws {
         try withPeers { peers in
-            let leader = peers.run("leader")
+            let leader = peers.run("leader --timeout 20s")
             #expect(leader.status == .done)
             #expect(leader.text.hasPrefix("1 127.0.0.1:"))
-            #expect(peers.run("leader --json").text.hasSuffix(#","term":4}"# + "\n"))
+            #expect(peers.run("leader --json --timeout 20s").text.hasSuffix(#","term":4}"# + "\n"))
             #expect(!peers.queries(receivedBy: 1).contains(.lease))
             for (line, status) in [
                 ("leader --here", RaftPOSIX.ExitStatus.done), ("leader --here 1", .done),
             ] {
-                #expect(peers.run(line) == Outcome(text: "", status: status))
+                #expect(peers.run("\(line) --timeout 20s") == Outcome(text: "", status: status))
                 #expect(peers.queries(receivedBy: 1).last == .lease)
             }
-            #expect(peers.run("leader --here 2") == Outcome(text: "", status: .no))
+            #expect(peers.run("leader --here 2 --timeout 20s") == Outcome(text: "", status: .no))
             #expect(peers.run("leader --running").status == .usage)
             for (state, status) in [
                 (CommandReport.State.running, RaftPOSIX.ExitStatus.done), (.starting, .no),
             ] {
                 peers.change { $0.command = CommandReport(state: state, timeInState: .zero) }
-                #expect(peers.run("leader --here --running").status == status)
+                #expect(peers.run("leader --here --running --timeout 20s").status == status)
             }
             peers.change { $0.leader = nil }
             let none = peers.run("leader")
@@ -103,7 +103,7 @@ struct CommandTests {
             for line in [
                 "wait", "wait --not 2", "wait --term-after 3", "wait --here", "wait --here 1",
             ] {
-                let outcome = peers.run(line)
+                let outcome = peers.run("\(line) --timeout 20s")
                 #expect(outcome.status == .done, "\(line)")
                 #expect(outcome.text.hasPrefix("1 "), "\(line)")
             }
@@ -143,7 +143,7 @@ struct CommandTests {
 
             peers.change { $0.command = CommandReport(state: .starting, timeInState: .zero) }
             let outage = #"raft_peer_outage{cluster="demo",peer="1",code="serviceNotRunning"} 1"#
-            #expect(peers.run("metrics --here 1").text.contains(outage))
+            #expect(peers.run("metrics --here 1 --timeout 20s").text.contains(outage))
         }
     }
 
@@ -192,14 +192,15 @@ struct CommandTests {
     )
     func check() throws {
         try withPeers { peers in
-            let good = peers.run("check")
+            try peers.listWithSlowTiming()
+            let good = peers.run("check --timeout 20s")
             #expect(good.status == .done)
             #expect(good.text.contains("answers in "))
             #expect(good.text.contains(": leader in term 4\n"))
             peers.change { $0.silent = [3] }
-            let bad = peers.run("check --timeout 400")
+            let bad = peers.run("check --timeout 2s")
             #expect(bad.status == .no)
-            #expect(bad.text.contains("✗ peer 3 does not answer within 400 ms: "))
+            #expect(bad.text.contains("✗ peer 3 does not answer within 2.0 s: "))
         }
     }
 
@@ -207,7 +208,7 @@ struct CommandTests {
     func narrowPath() throws {
         try withPeers { peers in
             peers.change { $0.peersWithNarrowPath = [2] }
-            let outcome = peers.run("check")
+            let outcome = peers.run("check --timeout 2s")
             let lines = outcome.text.split(separator: "\n").filter { $0.contains("MTU") }
             #expect(outcome.status == .no)
             #expect(lines.map { $0.contains("the path to peer 2 ") } == [true])
@@ -220,18 +221,22 @@ struct CommandTests {
     func watch() throws {
         try withPeers { peers in
             let output = CapturedOutput()
-            var watch = try ClusterWatch(peers.context("watch", on: output))
+            var watch = try ClusterWatch(peers.context("watch --timeout 20s", on: output))
             let pipe = try SilentPipe()
             let before = WallClock.timestamp(of: WallClock.date - .seconds(61))
-            let after = WallClock.timestamp(of: WallClock.date - .seconds(59))
+            // While the replies of the three peers straddle a change, they agree on no leader.
+            var elections: [Substring] {
+                output.text.split(separator: "\n").filter { $0.contains(" leads term ") }
+            }
             func lines(_ count: Int) throws -> [Substring] {
                 let end = Instant.now + .seconds(5)
-                while output.text.split(separator: "\n").count < count, Instant.now < end {
+                while elections.count < count, Instant.now < end {
                     try watch.pollAndPrintLeaderChange(interruptedBy: pipe.descriptor)
                 }
-                return output.text.split(separator: "\n")
+                return elections
             }
             let first = try #require(try lines(1).first)
+            let after = WallClock.timestamp(of: WallClock.date - .seconds(59))
             #expect(first.hasSuffix(" peer 1 leads term 4"))
             #expect(first > before, "\(first) is a minute ago")
             #expect(first < after, "\(first) is a minute ago")

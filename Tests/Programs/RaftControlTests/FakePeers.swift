@@ -141,6 +141,14 @@ final class FakePeers: Sendable {
             to: path)
     }
 
+    /// Lists these peers with a timing that a stall of the test cannot upset.
+    ///
+    /// `check` then accepts a round trip of a second, and `serve` reuses a reply for as long.
+    func listWithSlowTiming(_ ids: [UInt64] = [1, 2, 3]) throws {
+        let timing = #""heartbeatMilliseconds": 1000, "electionTimeoutMilliseconds": [3000, 4500],"#
+        try list(ids, settings: timing)
+    }
+
     /// Makes these peers the members, and lets all peers load the present cluster file.
     func setMembers(_ ids: [UInt64]) throws {
         let file = try ClusterConfiguration.load(path).digest

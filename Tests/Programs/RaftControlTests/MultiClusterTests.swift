@@ -232,6 +232,7 @@ struct MultiClusterTests {
     @Test("with --all, a command covers each cluster, and fails if one of them does")
     func commands() throws {
         try withFakePeers { peers in
+            try peers.listWithSlowTiming()
             let file = try String(contentsOfFile: peers.path, encoding: .utf8)
             try withDirectory(["demo.json": file]) { path in
                 func run(_ line: String) -> String {

@@ -22,7 +22,7 @@ struct ReadinessCommandTests {
     )
     func waitUntilReady() throws {
         try withPeers { peers in
-            let ready = peers.run("wait --ready")
+            let ready = peers.run("wait --ready --timeout 20s")
             #expect(ready.status == .done)
             #expect(ready.text.hasPrefix("1 127.0.0.1:"))
             peers.change { $0.fullDisks = [3] }
@@ -93,6 +93,7 @@ struct ReadinessCommandTests {
     @Test("check --json prints the findings as JSON, and exits with status 1 if there is a fault")
     func json() throws {
         try withPeers { peers in
+            try peers.listWithSlowTiming()
             peers.change { $0.fullDisks = [3] }
             let outcome = peers.run("check --json --timeout 10s")
             #expect(outcome.status == .no)
@@ -124,6 +125,7 @@ struct ReadinessCommandTests {
     @Test("raftctl check marks its summary line as a warning if a peer is drained")
     func checkWarns() throws {
         try withPeers { peers in
+            try peers.listWithSlowTiming()
             peers.change { $0.drained = [3] }
             let outcome = peers.run("check --timeout 10s")
             #expect(outcome.text.split(separator: "\n").last?.hasPrefix("! peer 1 leads") == true)
@@ -181,6 +183,7 @@ struct ReadinessCommandTests {
     @Test("check and metrics stop polling as soon as all is well", arguments: ["check", "metrics"])
     func earlyResult(command: String) throws {
         try withPeers { peers in
+            try peers.listWithSlowTiming()
             peers.change {
                 $0.onQuery = { state, _, _ in
                     if state.count(of: .paths, at: 1) > 3 { state.fullDisks = [1] }

@@ -20,8 +20,9 @@ private final class TestServer: WebClient, Sendable {
     private let wakeUpWriter: FileDescriptor
     private let wakeUpReader: FileDescriptor
 
-    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
+    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4), isSlow: Bool = false) throws {
         let peers = try FakePeers()
+        if isSlow { try peers.listWithSlowTiming() }
         let client = try peers.context("serve", on: CapturedOutput()).makeClient()
         if let here { client.designateLocalPeer(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
@@ -151,7 +152,7 @@ struct WebServerTests {
 
     @Test("concurrent requests for /state and /metrics cause only one query of each kind to a peer")
     func once() throws {
-        try withServer(TestServer()) { site in
+        try withServer(TestServer(isSlow: true)) { site in
             // The peers answer only when the server has seen every request.
             site.peers.change { $0.isCutOff = true }
             let answers = try site.responses(to: ["GET /state", "GET /state", "GET /metrics"]) {
