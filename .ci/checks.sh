@@ -4,8 +4,8 @@
 # .ci/run sets `step` to the name of the running step, and `state` to a directory for temporary files.
 # shellcheck disable=SC2154
 
-# Runs a Python script, whose lines appear as it prints them. A background job would pass on an ignored SIGINT, with
-# which the tests of Ctrl-C fail.
+# Runs a Python script, whose lines appear as it prints them. It resets SIGINT, because a background job ignores that
+# signal, and the tests of Ctrl-C need it.
 py() { env --default-signal=INT python3 -u "$@"; }
 
 # The sources ---------------------------------------------------------------------------------------

@@ -22,7 +22,7 @@ struct ReadinessCommandTests {
     )
     func waitUntilReady() throws {
         try withPeers { peers in
-            let ready = peers.run("wait --ready --timeout 20s")
+            let ready = peers.run("wait --ready")
             #expect(ready.status == .done)
             #expect(ready.text.hasPrefix("1 127.0.0.1:"))
             peers.change { $0.fullDisks = [3] }

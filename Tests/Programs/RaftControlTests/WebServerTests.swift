@@ -20,9 +20,11 @@ private final class TestServer: WebClient, Sendable {
     private let wakeUpWriter: FileDescriptor
     private let wakeUpReader: FileDescriptor
 
-    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4), isSlow: Bool = false) throws {
+    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4), hasSlowTiming: Bool = false)
+        throws
+    {
         let peers = try FakePeers()
-        if isSlow { try peers.listWithSlowTiming() }
+        if hasSlowTiming { try peers.listWithSlowTiming() }
         let client = try peers.context("serve", on: CapturedOutput()).makeClient()
         if let here { client.designateLocalPeer(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
@@ -152,7 +154,7 @@ struct WebServerTests {
 
     @Test("concurrent requests for /state and /metrics cause only one query of each kind to a peer")
     func once() throws {
-        try withServer(TestServer(isSlow: true)) { site in
+        try withServer(TestServer(hasSlowTiming: true)) { site in
             // The peers answer only when the server has seen every request.
             site.peers.change { $0.isCutOff = true }
             let answers = try site.responses(to: ["GET /state", "GET /state", "GET /metrics"]) {

@@ -49,6 +49,7 @@ extension Command {
         let context = baseContext.withDefaultTimeout(.seconds(15))
             .extendingDefaultTimeout(forElectionTimeouts: 4, of: client.configuration.timing)
         let record = try context.fetchNewestRecord(client)
+        // An unknown host should fail after the short timeout of an ordinary command.
         let gone = try baseContext.lostMemberIDs(consulting: record)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
@@ -100,7 +101,7 @@ extension MembershipRecord {
 }
 
 extension CommandContext {
-    /// Asks the remaining peers for their membership records, which takes two round trips.
+    /// Returns the newest membership record of the peers that begin to answer in time.
     fileprivate func fetchNewestRecord(_ client: ClusterClient) throws -> MembershipRecord? {
         let reports = try client.fetchMembersReports(
             until: .now + min(timeout / 4, .milliseconds(800)))
