@@ -5,7 +5,8 @@ The bugs are the rules beside this file (MODULE.txt), or with --random changes o
 condition or statement that nobody chose. Each is judged by the tests of its own module. README.md
 says how a rule is written.
 
-Exit status: 0 if every bug is caught, 1 if one survives or a rule does not fit, 64 for a usage error.
+Exit status: 0 if every bug is caught, 1 if one survives or is undecided or a rule does not fit, 64 for
+a usage error.
 """
 
 import argparse
@@ -32,11 +33,24 @@ TOKEN = re.compile(r'//[^\n]*|"(?:\\.|[^"\\\n])*"|\w+|[^\w\s]')
 # The tests of Raft are several targets.
 ALGORITHM_TESTS = "Raft(Election|Leadership|Log)Tests"
 
+# Without optimization, the tests of these modules take so long that their bugs would stay undecided.
+SIMULATIONS = {"RaftSimulation", "RaftExploration", "Members"}
+
 FAILURE = re.compile(r'Test "(.*)" recorded an issue')
 
 
 class Misfit(Exception):
     """A rule whose text is not exactly once in the sources."""
+
+
+class Timeout(Exception):
+    """A command that has neither ended nor reported a failure in its time, and so proves nothing."""
+
+    def __init__(self, limit, said):
+        ended = re.findall(r'Test (".*") passed after', said)
+        running = [test for test in re.findall(r'Test (".*") started', said) if test not in ended]
+        names = running[:3] + ["..."] * (len(running) > 3)
+        super().__init__(f"still running after {limit:.0f} s" + (f": {', '.join(names)}" if names else ""))
 
 
 class Source:
@@ -240,16 +254,16 @@ class Copy:
             process = subprocess.Popen(
                 words, cwd=self.folder, env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
             said, end = "", time.monotonic() + limit
-            while (status := process.poll()) is None and not FAILURE.search(said):
-                if time.monotonic() > end:
-                    said = "it takes too long"
-                    break
+            while (status := process.poll()) is None and not FAILURE.search(said) and time.monotonic() < end:
                 time.sleep(0.2)
                 said += reader.read()
             # The programs that a test starts may have process groups of their own, but stay in the session.
             subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=False)
             process.wait()
-            return 1 if status is None else status, said + reader.read()
+            said += reader.read()
+            if status is None and not FAILURE.search(said):
+                raise Timeout(limit, said)
+            return 1 if status is None else status, said
 
     def build(self, modules):
         """The compiler's errors; `None` if the modules and their tests build."""
@@ -266,7 +280,7 @@ class Copy:
         if re.search(r"Test run with 0 tests|No matching test", said):
             sys.exit(f"{' '.join(options)} runs no test")
         failed = FAILURE.findall(said)
-        others = re.findall(r"Fatal error: .*|it takes too long", said)
+        others = re.findall(r"Fatal error: .*", said)
         return None if status == 0 else (failed or others or ["it fails"])[0]
 
 
@@ -280,6 +294,7 @@ class Judge:
         self.suites = {}
         self.tried = Counter()
         self.caught = Counter()
+        self.undecided = Counter()
         self.earlier = ""
         if asked.results and os.path.exists(asked.results):
             with open(asked.results, encoding="utf-8") as file:
@@ -298,17 +313,26 @@ class Judge:
 
     def test(self, bug, switch=-1):
         suite = self.suites[bug.tests[0]]
-        limit = 3 * suite.seconds + 30 + (600 if len(bug.tests) > 1 else 0)
+        limit = self.asked.timeout or 3 * suite.seconds + 30 + (600 if len(bug.tests) > 1 else 0)
         related, quick, slow = suite.stages(f"{bug.sentence} {' '.join(map(os.path.basename, bug.paths))}")
         stages = ("|".join(f"^{pattern}" for pattern in stage) for stage in (related, quick, bug.tests[1:], slow) if stage)
-        failures = (self.copy.test(["--filter", stage], limit, switch) for stage in stages)
-        self.record(bug, next(filter(None, failures), None))
+        verdict, reason = "SURVIVES", ""
+        for stage in stages:
+            try:
+                if failure := self.copy.test(["--filter", stage], limit, switch):
+                    verdict, reason = "caught", failure
+                    break
+            except Timeout as timeout:
+                # A later stage may still catch the bug.
+                verdict, reason = "UNDECIDED", reason or str(timeout)
+        self.record(bug, verdict, reason)
 
-    def record(self, bug, failure):
+    def record(self, bug, verdict, reason=""):
         self.tried[bug.module] += 1
-        self.caught[bug.module] += failure is not None
-        line = f"{'caught' if failure else 'SURVIVES'}\t{bug.module}\t{bug.sentence}\t{failure or ''}"
-        if not failure or self.asked.random:
+        self.caught[bug.module] += verdict == "caught"
+        self.undecided[bug.module] += verdict == "UNDECIDED"
+        line = f"{verdict}\t{bug.module}\t{bug.sentence}\t{reason}"
+        if verdict != "caught" or self.asked.random:
             print(line.replace("\t", "  "), flush=True)
         if self.asked.results:
             with open(self.asked.results, "a", encoding="utf-8") as file:
@@ -345,7 +369,7 @@ class Judge:
             self.test(bug)
         elif not self.asked.random:
             print(f"does not compile: {errors}")
-            self.record(bug, None)
+            self.record(bug, "SURVIVES")
 
 
 # The command ---------------------------------------------------------------------------------------
@@ -361,6 +385,7 @@ def arguments():
     parser.add_argument("--count", type=int, metavar="N", help="at most N bugs of each module, none that needs real clusters (random: 20)")
     parser.add_argument("--seed", type=int, default=int(time.time()), help="decides which; printed")
     parser.add_argument("--results", metavar="FILE", help="add a line for each bug to FILE, and skip those caught there")
+    parser.add_argument("--timeout", type=int, metavar="SECONDS", help="how long a run of tests may take before its bug is undecided")
     parser.add_argument("--scratch", default=os.path.join(TOP, ".build-mutants"), metavar="DIR")
     asked = parser.parse_args()
     for module in asked.modules:
@@ -389,6 +414,9 @@ def examine(judge, asked, chance):
                     break
     else:
         bugs = [bug for module in asked.modules for bug in chosen(module, asked, chance)]
+        # All builds of a run are alike, because the time limits come from the first one.
+        if any(bug.modules & SIMULATIONS for bug in bugs):
+            os.environ.setdefault("RAFT_OPTIMIZE", "1")
         for bug in judge.try_in_one_build(bugs):
             judge.try_in_own_build(bug)
 
@@ -407,9 +435,13 @@ def main():
     judge = Judge(Copy(os.path.abspath(asked.scratch)), asked)
     # A test that is killed cannot remove its files.
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as os.environ["TMPDIR"]:
-        examine(judge, asked, chance)
+        try:
+            examine(judge, asked, chance)
+        except Timeout as timeout:
+            sys.exit(f"a build, or the tests without any bug: {timeout}")
     for module in asked.modules:
-        print(f"{module}: {judge.caught[module]} of {judge.tried[module]} caught")
+        undecided = f", {judge.undecided[module]} undecided" if judge.undecided[module] else ""
+        print(f"{module}: {judge.caught[module]} of {judge.tried[module]} caught{undecided}")
     return 0 if judge.caught == judge.tried else 1
 
 
