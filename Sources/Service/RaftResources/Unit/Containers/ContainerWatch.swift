@@ -124,9 +124,11 @@ package final class ContainerWatch: Sendable {
     private func lookUp() -> UnitContainers {
         let properties = UnitWarnings.readProperties(of: "\(unit.name)")
         let settings = properties.list.isEmpty ? nil : UnitSettings(unit.name, properties)
-        var containers = UnitContainers(of: unit, settings, cleanup: cleanup)
-        containers.observeNeighbours()
-        return containers
+        var found = UnitContainers(of: unit, settings, cleanup: cleanup)
+        // If the run ends while Docker hangs, the guard must already know that it has containers.
+        containers.withLock { $0 = found }
+        found.observeNeighbours()
+        return found
     }
 
     /// Records that `raftd` is about to order a run.
