@@ -42,6 +42,13 @@ struct OutageRecordTests {
         #expect(night.run.cluster.violations == [])
     }
 
+    @Test("a blackout soon after the first start of the service has a known length")
+    func earlyBlackout() {
+        var night = NightOfIncidents(.withIncidents(peers: 3, seed: 92_900_067))
+        night.verifyRandomIncidents()
+        #expect(night.run.cluster.violations == [])
+    }
+
     @Test("a freeze that the leader survives counts from its last sign of life", arguments: [1, 2])
     func survivedFreeze(peers: Int) {
         var night = NightOfIncidents(settings(for: .nothing, peers: peers))

@@ -193,6 +193,18 @@ struct OutageRecordTests {
         #expect(saves == 2)
     }
 
+    @Test(
+        "a power cut soon after a slow first start has a record with its length", arguments: [0, 8])
+    func powerCutAfterFirstStart(seconds: Int) {
+        var old = Rig(command: CommandSettings(name: "app", exitPolicy: .restart))
+        old.take(.wallClock(since1970: Self.date))
+        old.lead()
+        var saves = old.saves(after: .activating(Term(5)), for: 8)
+        saves += old.saves(after: started, for: seconds)
+        let rig = restart(from: saves.last, at: Self.date + .seconds(7_230))
+        #expect(rig.outages == ["at most 2 h 0 min: all peers were down"])
+    }
+
     private func restart(from saved: SavedHistory?, at date: Duration) -> Rig {
         var settings = Rig.settings()
         settings.history = saved
@@ -389,6 +401,17 @@ extension Rig {
     fileprivate mutating func report(_ report: GuardReport, for seconds: Int) {
         take(.guardReport(report))
         leadOn(for: .seconds(seconds))
+    }
+
+    /// Returns each version of the file `history` that is saved in the time after a report.
+    fileprivate mutating func saves(after report: GuardReport, for seconds: Int) -> [SavedHistory] {
+        take(.guardReport(report))
+        var saves = [actions.peer.history]
+        run(for: .seconds(seconds)) { rig in
+            saves.append(rig.actions.peer.history)
+            rig.replyAsPeers()
+        }
+        return saves.compactMap(\.self)
     }
 
     fileprivate mutating func updates(for seconds: Int) -> [AvailabilityUpdate] {

@@ -26,8 +26,9 @@ struct HistorySaveSchedule: Hashable, Sendable {
         guard let outage = last.outage else {
             return hasUnsavedChange || node.hasRecentLeaderContact(at: now)
         }
-        // A flush in the middle of a failover could delay that of a vote.
-        return (hasUnsavedChange || outage.id != savedOutage)
+        // A flush in the middle of a failover could delay that of a vote. The wait for the first
+        // start is never saved, or a power cut soon after that start would count as a part of it.
+        return outage.isDue && (hasUnsavedChange || outage.id != savedOutage)
             && outage.length + last.age > node.timing.majoritySilence
     }
 
