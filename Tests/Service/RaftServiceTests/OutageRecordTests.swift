@@ -205,6 +205,17 @@ struct OutageRecordTests {
         #expect(rig.outages == ["at most 2 h 0 min: all peers were down"])
     }
 
+    @Test("a power cut does not continue the slow cleanup of a command that had finished its work")
+    func powerCutAfterCleanup() {
+        var old = serving(GuardPlan(hasCleanup: true))
+        let ended = GuardReport.ended(Term(5), CommandEnd(.status(0), because: .itself))
+        var saves = old.saves(after: .cleaning(Term(5)), for: 40)
+        saves += old.saves(after: ended, for: 1)
+        saves += old.saves(after: started, for: 2)
+        let rig = restart(from: saves.last, at: Self.date + .seconds(7_280))
+        #expect(rig.outages == ["at most 2 h 0 min: all peers were down"])
+    }
+
     private func restart(from saved: SavedHistory?, at date: Duration) -> Rig {
         var settings = Rig.settings()
         settings.history = saved

@@ -18,6 +18,14 @@ struct HistorySaveSchedule: Hashable, Sendable {
 
     mutating func markChanged(at now: Instant) { firstUnsavedChange = firstUnsavedChange ?? now }
 
+    /// Counts the end of a saved outage as a change, because not every outage leaves a record.
+    ///
+    /// Suppose that a slow cleanup is saved as an outage, and the command then turns out to have
+    /// finished its work. A power cut 20 s later must not continue that outage.
+    mutating func markEndOfSavedOutage(in last: Availability, at now: Instant) {
+        if savedOutage != nil, last.outage == nil { markChanged(at: now) }
+    }
+
     /// Returns whether to save now, given the peer's `last` statement.
     func isDue(_ last: Availability, on node: RaftNode, at now: Instant) -> Bool {
         let hasUnsavedChange = firstUnsavedChange != nil

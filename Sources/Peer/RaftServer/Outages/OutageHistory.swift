@@ -210,6 +210,7 @@ extension OutageHistory {
     ) -> SavedHistory? {
         assert(unannounced.isEmpty, "each step announces its records")
         let last = tracker.availability(at: now)
+        saves.markEndOfSavedOutage(in: last, at: now)
         guard saves.isDue(last, on: node, at: now), let contents = fileContents(clock, at: now)
         else { return nil }
         saves.recordSave(of: last, at: now)
