@@ -72,12 +72,12 @@ import Testing
     @Test(
         "a witness ends a stop only if it can know of a resume",
         arguments: [
-            // The witness runs 0.10.0, has not heard of the stop, or is resumed while it leads.
-            (true, [nil], true), (true, [false], true), (true, [true, false], false),
-            // A follower has missed the resume, which only a newer witness can pass on.
-            (false, [nil], true), (false, [false], false),
-        ] as [(Bool, [Bool?], Bool)])
-    func witness(isPaused: Bool, heard: [Bool?], staysStopped: Bool) {
+            // The witness has not heard of the stop, or is resumed while it leads.
+            (true, [false], true), (true, [true, false], false),
+            // A follower has missed the resume, which the witness passes on.
+            (false, [false], false),
+        ] as [(Bool, [Bool], Bool)])
+    func witness(isPaused: Bool, heard: [Bool], staysStopped: Bool) {
         var settings = Rig.settings(peers: Rig.peers(1, 0, 1))
         settings.isPaused = isPaused
         settings.isStoppedByOperator = true
@@ -92,6 +92,12 @@ import Testing
         }
         #expect(rig.server.peer.settings.isStoppedByOperator == staysStopped)
         #expect(rig.server.peer.isPaused == (isPaused && staysStopped))
+    }
+
+    @Test("only a witness says that there is no stop", arguments: [false, true])
+    func noStop(isWitness: Bool) {
+        let rig = Rig(Rig.settings(peers: Rig.peers(isWitness ? 0 : 1, 1, 1)), command: nil)
+        #expect(rig.server.peer.operatorStopToSend == (isWitness ? false : nil))
     }
 
     @Test("a stop of the unit does not count once raftd itself is stopping")

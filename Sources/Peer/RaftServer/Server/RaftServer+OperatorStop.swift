@@ -40,6 +40,7 @@ extension RaftServer {
         setOperatorStopWaived(false, &step)
     }
 
+    /// A witness also sends `false`, because a follower of version 0.11.0 ignores its silence.
     var operatorStopToSend: Bool? {
         if settings.isStoppedByOperator, !isOperatorStopWaived { return true }
         return hasPriorityZero(node.id) ? false : nil
@@ -47,10 +48,10 @@ extension RaftServer {
 
     /// Adopts what the current leader says about a stop by the operator.
     ///
-    /// A witness starts no service, so a stop that it does not know of must outlast its term. A
-    /// witness that runs 0.10.0 says nothing, and a newer one may have missed the stop. So the
-    /// paused peer believes a witness only if that has reported the stop in the same term, and was
-    /// then resumed.
+    /// A paused peer does not always believe a witness. Suppose that the operator stops the service
+    /// on peer 1, and that witness 3 is elected without having heard of the stop. The witness
+    /// starts no service, so peer 1 can safely stay paused. Peer 1 ends its pause only if the
+    /// witness first reports the stop and then takes it back, which proves a `raftctl resume`.
     mutating func adoptOperatorStop(from message: Message, _ step: inout ServerStep) {
         guard case .appendEntries(let request) = message, request.term >= node.durable.term
         else { return }
@@ -61,10 +62,7 @@ extension RaftServer {
         let isComplete = request.isEmpty || request.cause != nil
         let isOvertaken = request.term == node.log.last.term && request.last < node.log.last.index
         guard isComplete, !isOvertaken else { return }
-        if hasPriorityZero(request.leader) {
-            guard request.isStoppedByOperator != nil else { return }
-            guard !isPaused || termOfOperatorStop == request.term else { return }
-        }
+        if isPaused, hasPriorityZero(request.leader), termOfOperatorStop != request.term { return }
         saveOperatorStop(isStopped, &step)
         if isPaused, !isStopped { savePauseState(isPaused: false, &step) }
     }
