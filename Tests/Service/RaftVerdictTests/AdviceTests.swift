@@ -66,12 +66,11 @@ struct AdviceTests {
         }
     }
 
-    @Test("if the leader's reply omits the unit, a peer with the same service names it")
+    @Test("a follower names the unit only if the leader's report is shortened")
     func unitName() throws {
-        for (digest, name) in [("same", "nginx"), ("other", "demo")] {
+        for (isShortened, name) in [(true, "nginx"), (false, "demo")] {
             let view = try servingView {
-                $0[0].serviceDigest = "same"
-                $0[1].serviceDigest = digest
+                $0[0].isShortened = isShortened
                 $0[1].command?.unit = "nginx"
             }
             #expect(view.serviceName == name)

@@ -67,10 +67,9 @@ extension ClusterView {
     /// It is `nil` if none of the peers that replied has a service.
     package var serviceName: String? {
         let peers = ([leaderReport] + reports).compactMap(\.self).filter { $0.command != nil }
-        guard let first = peers.first else { return nil }
-        // Version 0.10.0 omits the unit from a long reply, but any peer with the same service knows it.
-        let alike = peers.filter { $0.serviceDigest == first.serviceDigest }
-        return alike.lazy.compactMap(\.command?.unit).first?.printable ?? cluster
+        // A shortened report may lack the unit.
+        guard let peer = peers.first(where: { !$0.isShortened }) ?? peers.first else { return nil }
+        return peer.command?.unit?.printable ?? cluster
     }
 
     var isLeaderPaused: Bool { leaderReport?.isPaused == true }
