@@ -2,9 +2,9 @@ internal import RaftText
 
 /// One datagram of an AppendEntries request that is too long for a single datagram.
 ///
-/// A value of 64 KiB takes 153 log entries. Sending them in five requests saves the work of encoding,
-/// signing, verifying and handling 153. The leader signs the whole request, and then cuts
-/// its text into pieces:
+/// Each request has to be encoded, signed, verified and handled, so a few long requests cost less
+/// than many short ones. For example, the 153 log entries of a 64 KiB value need five long requests
+/// instead of 153 short ones. The leader signs the whole request, and then cuts its text into pieces:
 ///
 /// ```
 /// {"v":1,"cluster":"demo","piece":"9f3c51d07ab2e846.00.05","text":"{'v':1,'cluster':'demo',…"}

@@ -1,7 +1,7 @@
 internal import Raft
 
 // What a peer keeps of a report that is too long for its reply, and what a client may conclude from
-// such a report. `raftctl` relies on one only if it cannot get the pieces, as from version 0.10.0.
+// such a report. `raftctl` relies on one only if it has twice failed to get the pieces.
 extension StateReport {
     /// The shortened forms of this report, longest first.
     package var shortenedForms: [StateReport] { [withoutDetails, core, minimum] }
@@ -102,7 +102,9 @@ extension CommandReport {
 }
 
 extension ServiceHealth {
-    /// Derives the health from the other fields, for a report that has lost it.
+    /// Derives the health from the other fields, because the `core` of a report omits it.
+    ///
+    /// A blank health would make a peer whose service cannot start look ready to take over.
     init(derivedFrom report: CommandReport) {
         self.init()
         blocker = Blocker(derivedFrom: report)

@@ -51,8 +51,8 @@ extension Raftctl {
               The ids of the followers that are too far from this leader, and an election timeout
               in milliseconds that would suit them.
             shortened
-              True if the state was too long for one reply, and the peer could not send the rest,
-              as with version 0.10.0. You can then conclude nothing from a missing field.
+              True if the state was too long for one reply, and the rest could not be fetched.
+              You can then conclude nothing from a missing field.
             reloadRefused, restartKeys
               Why the peer refused its last reload, and which reloaded settings need a restart.
             stranger
