@@ -269,8 +269,7 @@ struct InvitationTests {
             is: """
                 Without it, the cluster has no majority, so the service stops. To stop the whole \
                 cluster, run raftctl leave web on the other machines too. To keep the cluster, run \
-                raftctl update web on another machine with the machines that stay, and then the \
-                commands that it prints.
+                raftctl update web --everywhere on another machine, and list the machines that stay.
                 """)
         verify(
             advice(member(), try view([.leads(4), .nothing, .nothing])),

@@ -147,8 +147,8 @@ struct JoinProgressTests {
             try lines { $0[1].useFile(with: wider) },
             are: """
                 The cluster waits: peer 2 has a different list of peers than this machine's \
-                cluster.json: after raftctl update, invite every machine; otherwise give every \
-                peer the newer settings, and reload or restart it.
+                cluster.json: after raftctl update, repeat it with --everywhere; otherwise give \
+                every peer the newer settings, and reload or restart it.
                 """)
         verify(
             try lines { $0[2].mayVote = false },

@@ -72,7 +72,7 @@ extension SetupCommandTests {
                 is: """
                     exit 1: nothing was changed on this machine, because the new health check \
                     fails with status 1. Correct it on the inviting machine with raftctl update \
-                    demo --check-command COMMAND, and run the commands that it prints. If it cannot \
+                    demo --check-command COMMAND --everywhere. If it cannot \
                     pass yet, for example because it is for the next version, add --untried-check
                     """)
             verify(

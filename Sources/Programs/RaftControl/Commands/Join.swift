@@ -140,7 +140,7 @@ extension CommandContext {
         else { return nil }
         var remedy =
             "Correct it on the inviting machine with raftctl update \(installation.paths.name) "
-            + "--check-command COMMAND, and run the commands that it prints"
+            + "--check-command COMMAND --everywhere"
         if report == nil {
             remedy += ". If the check works on the leader, repair or stop the service here instead"
         }

@@ -216,7 +216,7 @@ struct InstalledClusterState {
             ? "It still counts as a member."
             : "Without it, the cluster has no majority, so the service stops."
         return "\(consequence) To stop the whole cluster, run raftctl leave \(name) on the other "
-            + "machines too. To keep the cluster, run raftctl update \(name) on another machine with "
-            + "the machines that stay, and then the commands that it prints."
+            + "machines too. To keep the cluster, run raftctl update \(name) --everywhere on another "
+            + "machine, and list the machines that stay."
     }
 }

@@ -35,7 +35,7 @@ extension Finding.Code {
             return Sentence(
                 "the floating addresses differ (\($0.detail))",
                 remedy:
-                    "give raftd the same --floating-ip everywhere; after \(mention: "update"), invite and restart all"
+                    "give raftd the same --floating-ip on every machine; after \(mention: "update"), repeat it with --everywhere"
             )
         }
         let keep =

@@ -125,7 +125,7 @@ extension Finding.Code {
         Sentence(
             "\($0.names) \($0.have) different options for the service than \($0.detail)",
             remedy:
-                "repeat the last \(mention: "update") where you ran it, and run the commands that it prints"
+                "repeat the last \(mention: "update") where you ran it, with --everywhere"
         )
     }
 
@@ -144,7 +144,7 @@ extension Finding.Code {
 /// It speaks of settings, because a program that passes them to `RaftPeer` as arguments replaces
 /// its file at each start.
 private let spreadSettings: Remedy = """
-    after \(mention: "update"), invite every machine; otherwise give every peer the newer \
+    after \(mention: "update"), repeat it with --everywhere; otherwise give every peer the newer \
     settings, and reload or restart it
     """
 

@@ -35,7 +35,7 @@ extension Finding.Code {
             "\($0.names) answers only at \($0.detail)",
             remedy: $0.view.isInstalled
                 ? """
-                after an update that changes its address, run the commands that the update printed, \
+                after an update that changes its address, repeat that update with --everywhere, \
                 but only once the machine has that address; otherwise, correct the file or the host's name
                 """ : "restart it with this file, or correct the file")
     }

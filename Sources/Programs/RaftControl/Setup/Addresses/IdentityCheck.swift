@@ -164,7 +164,7 @@ struct IdentityCheck {
             {
                 command += " --move \(new.host.shellQuoted)=ITS-NEW-ADDRESS"
             }
-            return "run this \(place), and then the commands that it prints: \(command)"
+            return "run this \(place): \(command) --everywhere"
         }
         if let other = impostor(in: file) {
             throw CommandError(
