@@ -70,6 +70,37 @@ struct DefectTests {
         #expect(run.cluster.violations == [])
     }
 
+    @Test(
+        "some random drain finds no working spare, and raftctl check then fails",
+        arguments: [GuardPlan.ServiceKind.command, .units])
+    func noWorkingSpare(service: GuardPlan.ServiceKind) throws {
+        let isReached = try (1...60 as ClosedRange<UInt64>).contains { seed in
+            var settings = Settings(peers: 3, seed: seed)
+            let plan = GuardPlan(
+                check: HealthCheckPlan(startupGrace: .seconds(3)), service: service)
+            settings.hasGuards = true
+            settings.command = CommandSettings(name: "service", exitPolicy: .resign, plan: plan)
+            var run = SimulatedOperator(settings)
+            run.startWithoutFaults()
+            run.cluster.run(for: .seconds(4))
+            run.verifyDrain(of: try #require(run.serviceHost))
+            #expect(run.cluster.violations == [], "seed \(seed)")
+            // A peer sees a missing program by itself, without any record of the earlier runs.
+            return run.cluster.statistics[.verdictsWithoutSpare] > 0
+                && !run.peers.contains { $0.defect == .lacksProgram }
+        }
+        #expect(isReached, "no seed reaches verifyCheckFailsWithoutSpare")
+    }
+
+    @Test("the history counts the trial of a slow unit from its activation")
+    func slowActivation() {
+        var history = ServiceHistory(hasCheck: false)
+        history.beginRun(on: 0, at: .zero, activation: .zero + 8_000_000)
+        let times = [12_000_000, 13_000_000, 14_000_000].map { TrueTime.zero + $0 }
+        #expect(times.map(history.isProven) == [false, true, true])
+        #expect(times.map(history.mustAppearProven) == [false, false, true])
+    }
+
     private func addressOnlyCluster(_ check: HealthCheckPlan = HealthCheckPlan(), seed: UInt64 = 1)
         -> SimulatedOperator
     {

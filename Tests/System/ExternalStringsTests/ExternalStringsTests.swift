@@ -152,7 +152,8 @@ private let pinnedStrings: [Strings] = [
             "of unknown outcome", "changes fenced", "elections held", "elections won",
             "elections lost or split", "terms", "leadership transfers begun", "commands started",
             "orders of dead leaders", "commands ended by a check", "good verdicts",
-            "other verdicts", "losses survived after a good verdict",
+            "other verdicts", "verdicts without a working spare",
+            "losses survived after a good verdict",
             "ms lost to combined faults", "ms lost without giving way",
         ]),
     Strings(

@@ -127,7 +127,7 @@ extension SimulatedCluster {
             checker.commands.notCleanedUp.remove(index)
         }
         if shellProcess.task == .check, shellProcess.end == .status(0) {
-            serviceHistory.recordPassedCheck(on: index)
+            serviceHistory.recordPassedCheck(on: index, at: now)
         }
         send(.taskEnded(shellProcess.task, shellProcess.end), toGuardOf: index)
         notifyGuardIfDescendantsGone(index)

@@ -150,10 +150,12 @@ extension SimulatedCluster {
     /// continues even if the guard then shuts the gate.
     private mutating func startUnit(at index: Int) {
         guard let term = peers[index].unit.gate else { return setUnitState(.inactive, at: index) }
+        var startTime = Duration.zero
+        if case .activatesSlowly(let duration) = peers[index].defect { startTime = duration }
         // The simulator counts the unit as having a process from the moment that it passes the
         // gate.
         peers[index].unit.beginRun()
-        beginServiceRun(at: index)
+        beginServiceRun(at: index, activeAfter: startTime)
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
@@ -161,8 +163,6 @@ extension SimulatedCluster {
         }
         reportViolations(
             checker.commands.checkUnitStart(of: index, at: localTime(of: index)), by: index)
-        var startTime = Duration.zero
-        if case .activatesSlowly(let duration) = peers[index].defect { startTime = duration }
         setUnitState(.changing, at: index, for: startTime) { cluster in
             cluster.setUnitState(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {

@@ -36,8 +36,8 @@ extension SimulatedCluster {
         }
     }
 
-    mutating func beginServiceRun(at index: Int) {
-        serviceHistory.beginRun(on: index, at: now)
+    mutating func beginServiceRun(at index: Int, activeAfter delay: Duration = .zero) {
+        serviceHistory.beginRun(on: index, at: now, activation: now + delay.microseconds)
         scheduleDefectiveExit(at: index)
     }
 

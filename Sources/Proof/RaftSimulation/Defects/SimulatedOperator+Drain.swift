@@ -38,10 +38,8 @@ extension SimulatedOperator {
     mutating func verifyDrain(of host: Int) {
         guard let scenario = prepareDrain(of: host) else { return }
         let start = now
-        // The peers blame a spare only if the service was proven here before. Suppose that a unit
-        // takes 8 s to start, and is drained after 9 s. The `ServiceHistory` counts the required
-        // 2 s from the order to start, but the peers count them from the end of those 8 s.
-        let hasWorkedHere = peers[host].node.host.recentRuns?.lastWorkingPeer == peers[host].id
+        // The peers blame a spare only if the service was proven here before.
+        let hasWorkedHere = cluster.serviceHistory.mustAppearProven(at: now)
         guard let outcome = runDrain(of: host, scenario) else { return }
         verifyServiceAfterDrain(of: host, since: start, hasSucceeded: outcome.isSuccess)
         if outcome.ending == .proven { verifyProof(elsewhereThan: host, since: start) }

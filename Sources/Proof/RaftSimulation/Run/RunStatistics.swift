@@ -62,6 +62,8 @@ package struct RunStatistics: Hashable, Sendable {
         case goodVerdicts = "good verdicts"
         /// The health verdicts which do not say that the cluster can survive the loss of a peer.
         case badVerdicts = "other verdicts"
+        /// How often `raftctl check` was tested after the service had failed on every spare.
+        case verdictsWithoutSpare = "verdicts without a working spare"
         case lossesSurvived = "losses survived after a good verdict"
         /// The time without a working service after a combination of faults.
         case harm = "ms lost to combined faults"
