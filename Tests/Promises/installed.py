@@ -22,7 +22,7 @@ from hosts import Manual, boot_alike, run_parts, run_steps
 from systemd import check, wait
 
 # The sample of the last release, whose invitations must still be accepted.
-LAST_RELEASE = "7beeeec7"
+LAST_RELEASE = "14d8e7f4"
 
 INIT = "raftctl init web db1 db2 db3 --unit app --floating-ip 10.0.1.99/24 --check-command true"
 DATA = "/var/lib/raft/web"
@@ -98,6 +98,8 @@ def record(site):
     first, second, _ = site.hosts
     first.write(UNIT, DOUBTFUL_UNIT)
     first.type(f"systemctl daemon-reload && {INIT} && raftctl put a 1")
+    # After init, the unit starts at once, before raftd has inspected it. Only a later run can disprove the doubt.
+    first.type("systemctl restart raftd@web")
     wait(lambda: first.read(f"{DATA}/disproved-doubts"), "db1 saves the disproved doubt")
     invitation = site.invitation()
     join(second, invitation)

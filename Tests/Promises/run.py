@@ -7,6 +7,7 @@ usage: run.py PROGRAMS              test the programs of this folder with all sa
 A sample is a folder beside this script, with a data directory and what that directory holds. The sample of the last
 release also has command lines with their exit statuses and output, the flags in its help, and a conversation of
 datagrams.
+Since 0.11.0, a sample also has the directory `stopped`, of a follower that has heard of a stop by the operator.
 A sample's program.swift uses the libraries, so library.py tests it.
 """
 
@@ -64,6 +65,8 @@ raftctl delete b
 raftctl keys
 raftctl keys --json
 raftctl export
+raftctl export --output {dir}/backup
+raftctl import {dir}/backup --overwrite
 raftctl members
 raftctl members --json
 raftctl members --wait --timeout 2000
@@ -96,8 +99,14 @@ MESSAGES = [
     ("RequestVote", {"term": 7, "candidateId": 2, "lastLogIndex": 0, "lastLogTerm": 0}),
     ("AppendEntries", {"term": 7, "leaderId": 2, "prevLogIndex": 0, "prevLogTerm": 0, "leaderCommit": 0,
                        "entries": [{"term": 7, "index": 1, "command": "aGk="}], "cause": "silent"}),
+    # This request is longer than a datagram.
+    ("AppendEntries", {"term": 7, "leaderId": 2, "prevLogIndex": 0, "prevLogTerm": 0, "leaderCommit": 0,
+                       "entries": [{"term": 7, "index": 1, "command": "A" * 1_200}], "cause": "silent"}),
+    ("AppendEntries", {"term": 7, "leaderId": 2, "prevLogIndex": 0, "prevLogTerm": 0, "leaderCommit": 0,
+                       "entries": [], "cause": "silent", "stopped": False}),
     ("Probe", {"term": 7}),
     ("GetState", {}),
+    ("GetStatePiece", {"report": 1, "from": 0}),
     ("History", {"after": 0}),
     ("Metrics", {"after": 0}),
     ("Transfer", {}),
@@ -110,16 +119,28 @@ MESSAGES = [
 ]
 
 
+def datagrams(request, size):
+    """A request that is padded to this size, or its pieces if it is longer than a datagram."""
+    text = json.dumps(request)
+    if len(text) <= 1_200:
+        return [text.encode().ljust(size)]
+    parts = [text[offset:offset + 1_000].replace('"', "'") for offset in range(0, len(text), 1_000)]
+    pieces = [{"v": 1, "cluster": "demo", "piece": f"{request['seq']:016x}.{index:02x}.{len(parts):02x}", "text": part}
+              for index, part in enumerate(parts)]
+    return [json.dumps(piece, separators=(",", ":")).encode() for piece in pieces]
+
+
 class Stage(Cluster):
     """A real peer with id 1, in its own folder; the test plays the `others`."""
 
-    def __init__(self, programs, data=None, others=0):
-        self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(others + 1)]
+    def __init__(self, programs, data=None, others=0, flags=()):
+        # The second socket also serves as a client.
+        self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(max(others + 1, 2))]
         for one in self.sockets:
             one.bind(("127.0.0.1", 0))
             one.settimeout(10)
-        self.ports = [one.getsockname()[1] for one in self.sockets]
-        super().__init__(f"{programs}/raftd", f"{programs}/raftctl", "demo",
+        self.ports = [one.getsockname()[1] for one in self.sockets[:others + 1]]
+        super().__init__(f"{programs}/raftd", f"{programs}/raftctl", "demo", flags,
                          addresses={id: f"127.0.0.1:{port}" for id, port in enumerate(self.ports, 1)})
         self.programs, self.config, self.data = programs, self.path("cluster.json"), self.path("data-1")
         # The fields with which peer 2 shows its record.
@@ -153,7 +174,7 @@ class Stage(Cluster):
     def is_paused(self):
         return json.loads(self.control("state", "--json", "--timeout", "20s"))[0].get("paused", False)
 
-    def ask(self, number, rpc, args):
+    def ask(self, number, rpc, args, size=1_200):
         """The reply to a message from peer 2, or to a client's query."""
         request = {"v": 1, "cluster": "demo", "seq": 1_000 + number, "rpc": rpc, "args": args}
         if "term" in args:
@@ -164,7 +185,8 @@ class Stage(Cluster):
             # The reply omits "rememberedMilliseconds" until the peer has known the term for 1 ms.
             time.sleep(0.002)
         for _ in range(20):
-            self.sockets[1].sendto(json.dumps(request).encode().ljust(1_200), ("127.0.0.1", self.ports[0]))
+            for datagram in datagrams(request, size):
+                self.sockets[1].sendto(datagram, ("127.0.0.1", self.ports[0]))
             end = time.monotonic() + 0.5
             while time.monotonic() < end:
                 self.sockets[1].settimeout(max(0.01, end - time.monotonic()))
@@ -176,15 +198,15 @@ class Stage(Cluster):
                     return reply["reply"]
         raise AssertionError(f"no reply to {request}")
 
-    def send_record(self):
-        """The peer's record names only itself, so peer 2 sends it a later one with all peers."""
+    def send_record(self, ids=(1, 2, 3), number=9):
+        """The peer's record names only itself, so peer 2 sends it a later one with these members."""
         own = self.ask(90, "GetMembers", {})
         members = [{"id": id, "disk": own["disk"] if id == 1 else id, "address": address, "priority": 1, "part": "voter"}
-                   for id, address in self.addresses.items()]
-        text = json.dumps({"history": own["history"], "term": 5, "number": 9, "phase": "settled", "members": members},
+                   for id, address in self.addresses.items() if id in ids]
+        text = json.dumps({"history": own["history"], "term": 5, "number": number, "phase": "settled", "members": members},
                           separators=(",", ":")).encode()
         self.standing = {key: own[key] for key in ("configuration", "layout", "history")}
-        self.standing |= {"disk": 2, "membersTerm": 5, "membersNumber": 9}
+        self.standing |= {"disk": 2, "membersTerm": 5, "membersNumber": number}
 
         def is_saved():
             for offset in range(0, len(text), 384):
@@ -192,7 +214,7 @@ class Stage(Cluster):
                 request = {"v": 1, "cluster": "demo", "seq": 0, "rpc": "SetMembers", "args": args, "from": 2, "to": 1}
                 self.sockets[1].sendto(json.dumps(request | self.standing).encode(), ("127.0.0.1", self.ports[0]))
             reply = self.ask(91, "GetMembers", {})
-            return reply["membersNumber"] == 9 and not reply.get("membersUnsaved")
+            return reply["membersNumber"] == number and not reply.get("membersUnsaved")
         wait(is_saved, "the peer saves the record")
 
 
@@ -200,15 +222,6 @@ def conversation(stage, messages):
     """A follower's reply to each message."""
     return [{"rpc": rpc, "args": args, "reply": stage.ask(number, rpc, args)}
             for number, (rpc, args) in enumerate(messages)]
-
-
-def wait_until_it_votes(stage):
-    """After its start, a peer first waits for the end of any promise that it may have made."""
-    for number in range(100, 300):
-        if stage.ask(number, *MESSAGES[0])["voteGranted"]:
-            return
-        time.sleep(0.1)
-    raise AssertionError("the peer does not vote")
 
 
 def series(text):
@@ -266,6 +279,24 @@ def keeps_its_pause(programs, name):
         check(not stage.is_paused(), "the pause does not end")
 
 
+def keeps_its_stop(programs, name):
+    """A follower that has heard of a stop by the operator begins paused when it is elected, and has its store."""
+    if "stoppedTerm" not in sample(name):
+        return
+    with Stage(programs, f"{HERE}/{name}/stopped") as stage:
+        stage.wait_until_it_leads()
+        term = json.loads(stage.run("raftctl leader --json")[1])["term"]
+        check(term == sample(name)["stoppedTerm"] + 1, f"it leads term {term}")
+        check(stage.is_paused(), "the stop is lost")
+        found = stage.run("raftctl export")[1].splitlines()
+        check(found == sample(name)["store"], f"the store is {found}")
+        stage.control("resume", "--timeout", "20s")
+        stage.stop(1)
+        stage.start_peer(1)
+        stage.wait_until_it_leads()
+        check(not stage.is_paused(), "the stop does not end")
+
+
 def flags_in(text):
     return sorted(set(re.findall(r"--[a-z][a-z-]*", text)))
 
@@ -303,11 +334,28 @@ def understands_its_commands(programs, name):
 def answers_its_datagrams(programs, name):
     with Stage(programs, f"{HERE}/{name}/data", others=2) as stage:
         stage.send_record()
-        if sample(name)["datagrams"][0]["reply"]["voteGranted"]:
-            wait_until_it_votes(stage)
         recorded = sample(name)["datagrams"]
         for before, now in zip(recorded, conversation(stage, [(one["rpc"], one["args"]) for one in recorded])):
             includes(now["reply"], before["reply"], before["rpc"])
+
+
+def long_state(programs):
+    """The state of a leader whose health check has printed too much for one reply, joined from its pieces."""
+    def state_between_runs():
+        whole = stage.ask(0, "GetState", {}, size=768).get("whole")
+        if not whole:
+            return None
+        pieces = [stage.ask(1 + offset, "GetStatePiece", {"report": whole["report"], "from": offset}, size=768)
+                  for offset in range(0, whole["bytes"], 384)]
+        state = json.loads(b"".join(base64.b64decode(piece["data"]) for piece in pieces))
+        return state if "lease" in state and state["command"]["state"] == "backing-off" else None
+
+    with Stage(programs, flags=["--check-command", "seq 400; false", "--check-grace", "1s", "--", "sleep", "1d"]) as stage:
+        return wait(state_between_runs, "a long state", 60)
+
+
+def sends_its_long_state(programs, name):
+    includes(long_state(programs), sample(name)["longState"], "the long state")
 
 
 def fill_store(stage):
@@ -319,6 +367,21 @@ def fill_store(stage):
     stage.run("raftctl delete big")
     stage.control("put", "c", "", "--create")
     stage.control("put", "c", "3")
+
+
+def record_stop(programs, folder):
+    """Records the data of a follower whose leader has announced a stop by the operator, and returns its term."""
+    with Stage(programs, f"{folder}/data", others=2) as stage:
+        stage.send_record()
+        state = stage.ask(0, "GetState", {})
+        stage.ask(1, "AppendEntries", {"term": 7, "leaderId": 2, "prevLogIndex": state["lastLogIndex"],
+                                       "prevLogTerm": state["lastLogTerm"], "leaderCommit": 0, "entries": [],
+                                       "stopped": True})
+        # As the only member, the peer can later be elected without any other.
+        stage.send_record(ids=[1], number=10)
+        stage.stop(1)
+        shutil.copytree(stage.data, f"{folder}/stopped", dirs_exist_ok=True)
+    return 7
 
 
 def record(name, programs):
@@ -340,6 +403,8 @@ def record(name, programs):
         found["paused"] = stage.is_paused()
         stage.stop(1)
         shutil.copytree(stage.data, f"{folder}/data", dirs_exist_ok=True)
+    found["longState"] = long_state(programs)
+    found["stoppedTerm"] = record_stop(programs, folder)
     with Stage(programs, f"{folder}/data", others=2) as stage:
         stage.send_record()
         found["datagrams"] = conversation(stage, [*MESSAGES, ("GetMembers", {})])
@@ -354,9 +419,9 @@ def main():
     if sys.argv[1] == "--record":
         return record(sys.argv[2], os.path.abspath(sys.argv[3]))
     for name in sorted(one for one in os.listdir(HERE) if os.path.isdir(f"{HERE}/{one}/data")):
-        tests = [reads_its_data, keeps_its_store, keeps_its_pause]
+        tests = [reads_its_data, keeps_its_store, keeps_its_pause, keeps_its_stop]
         if "commands" in sample(name):
-            tests += [offers_its_flags, understands_its_commands, answers_its_datagrams]
+            tests += [offers_its_flags, understands_its_commands, answers_its_datagrams, sends_its_long_state]
         for test in tests:
             test(os.path.abspath(sys.argv[1]), name)
             print(f"{name}: {test.__name__.replace('_', ' ')}")
