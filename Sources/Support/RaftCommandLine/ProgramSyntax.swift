@@ -127,7 +127,7 @@ package struct ProgramSyntax: Sendable {
     /// The version that all programs of this project report.
     ///
     /// It is the version of the next release, and matches the first line of `.packaging/changelog`.
-    package static let version = "0.11.0"
+    package static let version = "0.12.0"
 
     func command(named name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 
