@@ -6,6 +6,7 @@ usage: installed.py BIN                test these programs, or their Debian pack
        installed.py BIN NAME --record  record the sample of a release with its own programs
 
 The sample is NAME/installed.json: the files of two machines, and an invitation for the third. Its key protects nothing.
+Releases that have installed the same files share their machines, and their samples take turns on them.
 Skipped, with a message, if machines with a real systemd cannot be made.
 """
 
@@ -36,6 +37,9 @@ ExecStartPre=cp /bin/sleep /opt/sleep
 ExecStart=/opt/sleep infinity
 ExecStopPost=rm -f /opt/sleep
 """
+
+WIPE = ("systemctl disable --now raftd@web && systemctl stop app && systemctl reset-failed && "
+        f"rm -rf /etc/raft/* /run/raft {DATA} /etc/systemd/system/{{app,raftd@web}}.service.d")
 
 
 class Site:
@@ -254,11 +258,26 @@ def layout(name):
     return str([(file["path"], file["mode"], file["owner"], text(file)) for file in sample["init"] + sample["join"]])
 
 
+def switch_to(name):
+    """A step that removes the cluster from all machines, so that the following steps can restore another sample."""
+    def the_next_sample_follows(site):
+        for host in site.hosts:
+            host.begin(WIPE)
+        for host in site.hosts:
+            host.result(WIPE)
+        site.path = HERE / name / "installed.json"
+        return name
+    return the_next_sample_follows
+
+
 def steps_of_all_samples():
-    """Of several releases that have installed the same files, only one takes the last steps."""
-    names = sorted(path.parent.name for path in HERE.glob("*/installed.json"))
-    distinct = {layout(name): name for name in [*names, LAST_RELEASE]}.values()
-    return {name: STEPS + LAST_STEPS if name in distinct else STEPS for name in names}
+    """One part for each set of installed files, named after its first sample. Its last sample takes the last steps."""
+    alike = {}
+    earlier = {path.parent.name for path in HERE.glob("*/installed.json")} - {LAST_RELEASE}
+    for name in [*sorted(earlier), LAST_RELEASE]:
+        alike.setdefault(layout(name), []).append(name)
+    return {first: STEPS + [step for name in others for step in (switch_to(name), *STEPS)] + LAST_STEPS
+            for first, *others in alike.values()}
 
 
 if __name__ == "__main__":
