@@ -30,6 +30,7 @@ provide() {
     debs) download .build/debs nginx nginx-common redis-server redis-tools libjemalloc2 liblzf1 ;;
     dnsmasq-debs) download .build/dnsmasq-debs dnsmasq netbase runit-helper ;;
     docker-debs) download .build/docker-debs docker.io containerd runc ;;
+    ansible) need ansible-playbook ansible-core --no-install-recommends ;;
     chromium) need chromium-headless-shell chromium-headless-shell ;;
     dnsmasq) need dnsmasq dnsmasq-base --no-install-recommends ;;
     eslint) need eslint eslint --no-install-recommends ;;

@@ -46,7 +46,7 @@
     - group_by: {key: "{{ 'follows' if leader.rc else 'leads' }}"}
       changed_when: false
 
-# The leader joins first, because only it can try a new health check and refuse it.
+# The leader joins first, so that a new health check that fails there is refused before the followers get it.
 - hosts: leads:follows
   become: true
   gather_facts: false
