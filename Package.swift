@@ -140,11 +140,18 @@ let package = Package(
             name: "CRaftPlayground", path: "Sources/Programs/CRaftPlayground", exclude: ["Source"]),
         module("Programs/RaftPage", "CRaftPage", "RaftAuthentication", "RaftJSON"),
         module(
+            "Programs/RaftControlKit", "Raft", "RaftAuthentication", "RaftClient",
+            "RaftCommandLine", "RaftConfiguration", "RaftJSON", "RaftPOSIX", "RaftResources",
+            "RaftStorage", "RaftStore", "RaftVerdict", "RaftWire"),
+        module(
             "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
-            "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftJSON",
-            "RaftPOSIX", "RaftPage", "RaftResources", "RaftStorage", "RaftStore", "RaftStoreClient",
-            "RaftText",
+            "RaftConfiguration", "RaftControlKit", "RaftGuard", "RaftHTTP", "RaftHTTPSockets",
+            "RaftJSON", "RaftPOSIX", "RaftPage", "RaftStore", "RaftStoreClient", "RaftText",
             "RaftVerdict", "RaftWire"),
+        module(
+            "Programs/RaftSetup", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration", "RaftControlKit", "RaftGuard", "RaftJSON", "RaftPOSIX",
+            "RaftResources", "RaftStorage", "RaftText", "RaftVerdict", "RaftWire"),
 
         program(
             "Proof/raftbench", "Raft", "RaftClient", "RaftCommandLine",
@@ -153,7 +160,9 @@ let package = Package(
         program(
             "Proof/raftlab", "Raft", "RaftCommandLine", "RaftJSON", "RaftPOSIX", "RaftServer",
             "RaftStorage", "RaftText"),
-        program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
+        program(
+            "Programs/raftctl", "RaftCommandLine", "RaftControl", "RaftControlKit", "RaftPOSIX",
+            "RaftResources", "RaftSetup", "RaftStore", "RaftVerdict"),
         program(
             "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftConfiguration", "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftMembers",
@@ -233,19 +242,29 @@ let package = Package(
             of: "Proof/RaftTesting", "Raft", "RaftCommandLine", "RaftPOSIX", "RaftTesting",
             "RaftWire"),
         tests(of: "Programs/RaftPage", "Raft", "RaftPOSIX", "RaftPage"),
+        // The fake peers against which the tests run the commands of `raftctl`.
+        .testTarget(
+            name: "RaftctlTestKit",
+            dependencies: [
+                "ExampleViews", "Raft", "RaftCommandLine", "RaftConfiguration", "RaftControl",
+                "RaftControlKit", "RaftPOSIX", "RaftStore", "RaftWire", "raftctl",
+            ], path: "Tests/Programs/RaftctlTestKit", swiftSettings: strict),
         tests(
             of: "Programs/RaftControl", "ExampleViews", "Raft", "RaftAuthentication", "RaftClient",
-            "RaftCommandLine",
-            "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX",
-            "RaftResources", "RaftStorage", "RaftStore", "RaftVerdict",
-            "RaftWire"),
+            "RaftCommandLine", "RaftConfiguration", "RaftControl", "RaftControlKit", "RaftHTTP",
+            "RaftJSON", "RaftPOSIX", "RaftStore", "RaftVerdict", "RaftWire", "RaftctlTestKit",
+            "raftctl"),
+        tests(
+            of: "Programs/RaftSetup", "ExampleViews", "Raft", "RaftClient", "RaftCommandLine",
+            "RaftConfiguration", "RaftControlKit", "RaftPOSIX", "RaftResources", "RaftSetup",
+            "RaftStorage", "RaftVerdict", "RaftWire", "RaftctlTestKit", "raftctl"),
         tests(
             of: "System/ExternalStrings", "ExampleViews", "Raft", "RaftAuthentication",
             "RaftClient",
             "RaftCommandLine", "RaftConfiguration", "RaftControl", "RaftDaemon", "RaftExploration",
             "RaftGuard", "RaftMembers", "RaftResources", "RaftServer", "RaftService",
             "RaftSimulation",
-            "RaftStorage", "RaftStore", "RaftVerdict", "RaftWire", "raftd"),
+            "RaftStorage", "RaftStore", "RaftVerdict", "RaftWire", "raftctl", "raftd"),
         tests(
             of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
             "RaftDaemon", "RaftGuard", "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftStore",

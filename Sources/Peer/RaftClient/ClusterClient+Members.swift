@@ -28,6 +28,13 @@ package struct MembersReport: Hashable, Sendable {
 }
 
 // The cluster file is only a starting point. The client learns the actual members from the peers.
+extension [MembersReport] {
+    /// The newest membership record that any of these peers has.
+    package var newestRecord: MembershipRecord? {
+        compactMap(\.record).max { $0.version < $1.version }
+    }
+}
+
 extension ClusterClient {
     /// Fetches the membership reports of the peers at the given indices, or of all peers if
     /// `indices` is `nil`.

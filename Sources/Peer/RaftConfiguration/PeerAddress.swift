@@ -44,6 +44,16 @@ package struct PeerAddress: Sendable {
         try self.init(text, ports: 0...65_535)
     }
 
+    /// Creates an address from a host, which may be an IPv6 address with or without brackets.
+    package init?(host: String, port: UInt16) {
+        try? self.init(
+            host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)")
+    }
+
+    package func withPort(_ port: UInt16) -> PeerAddress? {
+        PeerAddress(host: host, port: port)
+    }
+
     private init(_ text: String, ports: ClosedRange<UInt16>) throws(ParseError) {
         if let scheme = text.parts(separatedBy: "://").dropLast().first {
             throw ParseError(expected: "\"host:port\", without \(scheme)://")

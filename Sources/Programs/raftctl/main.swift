@@ -1,5 +1,4 @@
 import RaftPOSIX
-import RaftControl
 
 StandardStream.reserveClosedDescriptors()
 ThisProcess.exit(Raftctl.run(ThisProcess.arguments))

@@ -129,7 +129,9 @@ package struct ProgramSyntax: Sendable {
     /// It is the version of the next release, and matches the first line of `.packaging/changelog`.
     package static let version = "0.12.0"
 
-    func command(named name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
+    package func command(named name: String?) -> CommandSyntax? {
+        commands.first { $0.name == name }
+    }
 
     /// Returns the flags that a subcommand accepts.
     ///

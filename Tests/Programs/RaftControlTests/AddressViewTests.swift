@@ -6,6 +6,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
 
 @Suite("How raftctl reports floating IP addresses")

@@ -3,6 +3,8 @@ import RaftPOSIX
 import Testing
 
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
 
 @Suite("raftctl export --output")
 struct BackupTests {

@@ -5,7 +5,9 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
+@testable import RaftctlTestKit
 
 @Suite("raftctl check")
 struct CheckTests {

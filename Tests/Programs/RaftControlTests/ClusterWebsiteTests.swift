@@ -2,6 +2,7 @@ import Raft
 import RaftAuthentication
 import RaftClient
 import RaftConfiguration
+import RaftControlKit
 import RaftHTTP
 import RaftPOSIX
 import RaftWire
@@ -9,6 +10,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 /// Runs the loop of `raftctl serve` against fake peers, with simulated HTTP connections.
 private final class Visitor {
@@ -131,7 +133,7 @@ struct ClusterWebsiteTests {
             defer { try? FileUtilities.remove(path) }
             func writeKey() throws -> KeyRing {
                 try FileUtilities.installFile(
-                    Array(KeyFile.randomKeyLine().utf8), at: path, permissions: 0o600)
+                    Array(transcript(of: ["keygen"]).utf8), at: path, permissions: 0o600)
                 return try KeyFile.load(path)
             }
             let old = try writeKey()

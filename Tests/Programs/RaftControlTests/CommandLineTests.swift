@@ -8,6 +8,9 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
+@testable import raftctl
 
 @Suite("Parsing the command line of raftctl")
 struct CommandLineTests {
@@ -15,7 +18,7 @@ struct CommandLineTests {
         do throws(UsageError) {
             guard case .run(let arguments) = try Raftctl.syntax.parse(line) else { return nil }
             _ = try CommandContext(
-                arguments, Console(isTerminal: false, environment: .init()))
+                arguments, of: Raftctl.syntax, Console(isTerminal: false, environment: .init()))
             return nil
         } catch {
             return Raftctl.syntax.message(for: error)
@@ -90,7 +93,7 @@ struct CommandLineTests {
         let client = try ClusterClient(
             ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json"))
         let context = try CommandContext(
-            arguments, Console(isTerminal: false, environment: .init()))
+            arguments, of: Raftctl.syntax, Console(isTerminal: false, environment: .init()))
         #expect(try context.localPeerIDs(client, named: nil, suggesting: "its id") == [NodeID(4)])
     }
 
@@ -114,7 +117,7 @@ struct CommandLineTests {
             return
         }
         let console = Console(isTerminal: false, environment: .init())
-        let context = try CommandContext(arguments, console)
+        let context = try CommandContext(arguments, of: Raftctl.syntax, console)
         #expect(context.timeout == .milliseconds(500))
         #expect(!context.isJSON)
     }
@@ -170,7 +173,7 @@ struct CommandLineTests {
             return
         }
         let context = try CommandContext(
-            arguments, Console(isTerminal: false, environment: .init()))
+            arguments, of: Raftctl.syntax, Console(isTerminal: false, environment: .init()))
         _ = try command.run(context)
     }
 

@@ -6,6 +6,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 // Tests of the commands that change the state of a peer.
 extension CommandTests {

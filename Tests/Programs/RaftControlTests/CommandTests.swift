@@ -5,6 +5,9 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
+@testable import raftctl
 
 @Suite("raftctl commands against fake peers")
 struct CommandTests {

@@ -8,7 +8,9 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
+@testable import RaftctlTestKit
 
 @Suite("raftctl drain moves the service, or undoes the drain if the service fails elsewhere")
 struct DrainTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
 
 @Suite("How precisely raftctl history reports the gap between two leaders")

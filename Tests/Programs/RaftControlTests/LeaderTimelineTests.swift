@@ -6,7 +6,9 @@ import Testing
 @testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
+@testable import RaftctlTestKit
 
 @Suite("raftctl history")
 struct LeaderTimelineTests {

@@ -4,6 +4,8 @@ import RaftPOSIX
 import RaftWire
 import Testing
 
+@testable import RaftctlTestKit
+
 @Suite("A peer that is not at its address in the cluster file")
 struct MovedPeerSearchTests {
     @Test(

@@ -11,6 +11,9 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
+@testable import raftctl
 
 @Suite("Several clusters on the same machines")
 struct MultiClusterTests {

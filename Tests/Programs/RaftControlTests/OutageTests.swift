@@ -6,6 +6,7 @@ import Testing
 @testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
 
 @Suite("raftctl history and the web page show when the service was down")

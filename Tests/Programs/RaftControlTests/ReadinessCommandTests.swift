@@ -7,7 +7,9 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
+@testable import RaftctlTestKit
 
 @Suite("The raftctl commands that a rolling restart relies on")
 struct ReadinessCommandTests {

@@ -5,6 +5,8 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
 
 @Suite("raftctl rehearse runs the service on each machine, and brings it back")
 struct RehearseTests {

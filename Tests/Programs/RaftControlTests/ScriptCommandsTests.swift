@@ -5,6 +5,7 @@ import RaftPOSIX
 import Testing
 
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 @Suite("The hidden commands for run-cluster.sh")
 struct ScriptCommandsTests {

@@ -5,6 +5,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 @Suite("raftctl drain and rehearse yield to a second operator")
 struct SecondOperatorTests {

@@ -8,6 +8,7 @@ import Testing
 @testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
 
 @Suite("raftctl state")

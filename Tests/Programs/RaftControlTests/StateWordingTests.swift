@@ -7,6 +7,7 @@ import Testing
 @testable import ExampleViews
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
 
 @Suite("The output of raftctl state fits a terminal, and states each fact once")

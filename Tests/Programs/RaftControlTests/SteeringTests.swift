@@ -10,6 +10,8 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import RaftctlTestKit
 
 @Suite("When raftctl transfer and drain send a request, and what they say about it")
 struct SteeringTests {
@@ -120,7 +122,7 @@ struct SteeringTests {
             let path = "\(peers.path).key"
             defer { try? FileUtilities.remove(path) }
             try FileUtilities.installFile(
-                Array(KeyFile.randomKeyLine().utf8), at: path, permissions: 0o600)
+                Array(transcript(of: ["keygen"]).utf8), at: path, permissions: 0o600)
             try peers.list([1, 2, 3], settings: #""keyFile": "\#(path)","#)
             peers.change { $0.silent = [2] }
             verify(

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import Foundation
 import Glibc
+import RaftControlKit
 import RaftPOSIX
 import Raft
 import RaftStore
@@ -9,6 +10,8 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
+@testable import raftctl
 
 @Suite("raftctl reads and changes the store")
 struct StoreCommandTests {

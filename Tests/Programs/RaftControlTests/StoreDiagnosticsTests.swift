@@ -8,7 +8,10 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 @testable import RaftVerdict
+@testable import RaftctlTestKit
+@testable import raftctl
 
 @Suite("How raftctl reports problems with the store, and displays keys and values")
 struct StoreDiagnosticsTests {

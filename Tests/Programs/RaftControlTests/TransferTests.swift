@@ -7,6 +7,8 @@ import Testing
 @testable import ExampleViews
 @testable import RaftCommandLine
 @testable import RaftControl
+@testable import RaftControlKit
+@testable import raftctl
 
 @Suite("How raftctl transfer waits for the new leader and reports the result")
 struct TransferTests {
@@ -53,7 +55,8 @@ struct TransferTests {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["wait"] + flags) else {
             throw CommandError("no command")
         }
-        let context = try CommandContext(arguments, .standard).withDefaultTimeout(.seconds(60))
+        let context = try CommandContext(arguments, of: Raftctl.syntax, .standard)
+            .withDefaultTimeout(.seconds(60))
         var timeLimit = ExtendableDeadline(context)
         var now = context.deadline - context.timeout
         for (index, (state, seconds)) in phases.enumerated() {

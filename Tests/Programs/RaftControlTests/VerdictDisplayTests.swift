@@ -7,6 +7,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 
 @Suite("How the tables, the metrics and the live page show a verdict")
 struct VerdictDisplayTests {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 @Suite("What raftctl wait asks the peers, and when it stops waiting")
 struct WaitTests {

@@ -7,6 +7,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftControlKit
 
 @Suite("raftctl watch")
 struct WatchTests {

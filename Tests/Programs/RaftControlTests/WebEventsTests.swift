@@ -6,6 +6,7 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
 
 @Suite("The event stream of raftctl serve")
 struct WebEventsTests {

@@ -67,13 +67,3 @@ func answeredQuery(_ reports: [StateReport?], at time: UInt64 = 0) -> PeerQuery 
     }
     return query
 }
-
-func leader(_ id: UInt64, holdsLease: Bool = true) -> StateReport {
-    var report = report(NodeID(id), .leader, 4, leader: NodeID(id))
-    report.holdsLease = holdsLease
-    return report
-}
-
-func follower(_ id: UInt64, of leader: UInt64?) -> StateReport {
-    report(NodeID(id), .follower, 4, leader: leader.map { NodeID($0) })
-}

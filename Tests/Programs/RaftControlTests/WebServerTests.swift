@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import RaftControlKit
 import RaftPOSIX
 import Raft
 import RaftClient
@@ -9,6 +10,8 @@ import Testing
 
 @testable import ExampleViews
 @testable import RaftControl
+@testable import RaftctlTestKit
+@testable import raftctl
 
 /// Runs the web server of `raftctl serve` on its own thread against fake peers, and sends it
 /// requests over real TCP connections.
@@ -232,7 +235,9 @@ struct WebServerTests {
         await #expect(processExitsWith: .success) { [isForAll = isForAll as Bool] in
             let peers = try FakePeers()
             let directory = "\(peers.path).all"
-            try runInShell("mkdir \(directory) && cp \(peers.path) \(directory)/demo.json")
+            try FileManager.default.createDirectory(
+                atPath: directory, withIntermediateDirectories: false)
+            try FileManager.default.copyItem(atPath: peers.path, toPath: "\(directory)/demo.json")
             defer {
                 peers.stop()
                 try? FileManager.default.removeItem(atPath: directory)

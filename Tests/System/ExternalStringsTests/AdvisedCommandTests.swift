@@ -1,5 +1,6 @@
 import Raft
 import RaftConfiguration
+import RaftControlKit
 import RaftWire
 import Testing
 
@@ -7,6 +8,7 @@ import Testing
 @testable import RaftClient
 @testable import RaftCommandLine
 @testable import RaftControl
+@testable import raftctl
 @testable import RaftVerdict
 @testable import raftd
 

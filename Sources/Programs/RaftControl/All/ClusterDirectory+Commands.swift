@@ -1,5 +1,6 @@
 internal import RaftCommandLine
-internal import RaftPOSIX
+package import RaftControlKit
+package import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
@@ -11,7 +12,7 @@ extension ClusterDirectory {
     /// Runs the requested command on every cluster in the directory.
     ///
     /// The command must be one that accepts `--all`.
-    func run(_ context: CommandContext) throws -> ExitStatus {
+    package func run(_ context: CommandContext) throws -> ExitStatus {
         if context.arguments.command == "drain" {
             try context.arguments.validateDrainOfAllClusters()
         }

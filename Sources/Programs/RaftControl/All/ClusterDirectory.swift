@@ -1,12 +1,7 @@
 internal import RaftCommandLine
+internal import RaftControlKit
 internal import RaftPOSIX
 internal import RaftConfiguration
-
-extension Flag {
-    /// The flag that applies a command to every cluster on this machine.
-    static let all = Flag(
-        "--all", "apply to every cluster in /etc/raft, or in the directory that --config names")
-}
 
 /// The clusters whose files are in one directory, usually `/etc/raft`, for commands that run with
 /// `--all`.
@@ -15,7 +10,7 @@ extension Flag {
 /// those files, and `runConcurrently(_:_:)` runs a command for all clusters at once. A broken file
 /// or a failing cluster does not keep the command from handling the other clusters, but it does
 /// make the exit status 1.
-struct ClusterDirectory {
+package struct ClusterDirectory {
     /// One cluster in the directory, with the path and the contents of its cluster file.
     struct LoadedCluster: Sendable {
         /// The name under which the cluster appears in the output.
@@ -39,7 +34,7 @@ struct ClusterDirectory {
     /// only once.
     ///
     /// - Throws: `CommandError` if the directory contains no usable cluster file.
-    init(in given: String?) throws {
+    package init(in given: String?) throws {
         let directory = given ?? ClusterConfiguration.systemDirectory
         var seen: Set<String> = []
         for name in try Self.fileNames(in: directory) {

@@ -1,3 +1,4 @@
+internal import RaftControlKit
 internal import RaftJSON
 internal import RaftClient
 internal import RaftVerdict

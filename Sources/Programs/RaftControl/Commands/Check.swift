@@ -1,16 +1,17 @@
 internal import RaftCommandLine
+package import RaftControlKit
+internal import RaftGuard
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
-internal import RaftGuard
 internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
     /// The `raftctl check` command, which checks the cluster file, the peers, the network and the
     /// service.
-    static let check = Command(
+    package static let check = Command(
         syntax: CommandSyntax(
             "check", "check the health of the cluster and its service",
             explanation: """

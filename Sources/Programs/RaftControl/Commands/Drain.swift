@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -43,7 +44,7 @@ extension Command {
     ///
     /// A follower is drained with a single request. If the peer leads, `Drain` also moves the
     /// service to another machine.
-    static let drain = Command(
+    package static let drain = Command(
         syntax: CommandSyntax(
             "drain", "move the service off a machine, and keep it off until undrain",
             explanation: """
@@ -137,7 +138,7 @@ extension Command {
     }
 
     /// The `raftctl undrain` command, which allows a drained peer to lead again.
-    static let undrain = Command(
+    package static let undrain = Command(
         syntax: CommandSyntax(
             "undrain", "let a drained peer lead again",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftStore
 
@@ -11,7 +12,7 @@ extension Flag {
 extension Command {
     /// The `raftctl export` command, which prints or saves all keys and values of the store as JSON
     /// lines.
-    static let export = Command(
+    package static let export = Command(
         syntax: CommandSyntax(
             "export", "print all keys and values of the cluster's store",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
@@ -15,7 +16,7 @@ extension Flag {
 extension Command {
     /// The `raftctl get` command, which prints the value of a key, or with `--watch` follows its
     /// changes.
-    static let get = Command(
+    package static let get = Command(
         syntax: CommandSyntax(
             "get", "print the value of a key in the cluster's store",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -9,7 +10,7 @@ internal import RaftWire
 extension Command {
     /// The `raftctl history` command, which prints the outages and the leader changes that the peers
     /// remember.
-    static let history = Command(
+    package static let history = Command(
         syntax: CommandSyntax(
             "history", "show the recent outages and changes of leader",
             explanation: """

@@ -1,5 +1,6 @@
 internal import RaftClient
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftStore
@@ -11,7 +12,7 @@ extension Flag {
 
 extension Command {
     /// The `raftctl import` command, which writes the keys of an exported file into the store.
-    static let `import` = Command(
+    package static let `import` = Command(
         syntax: CommandSyntax(
             "import", "write keys from a file into the cluster's store",
             explanation: """

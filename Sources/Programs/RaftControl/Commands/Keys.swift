@@ -1,10 +1,11 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftStore
 
 extension Command {
     /// The `raftctl keys` command, which lists the keys in the store.
-    static let keys = Command(
+    package static let keys = Command(
         syntax: CommandSyntax(
             "keys", "print the keys in the cluster's store",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
@@ -8,7 +9,7 @@ extension Command {
     ///
     /// A standby instance of the service runs it before taking over. The command prints the term,
     /// which the service can use as a fencing token.
-    static let lead = Command(
+    package static let lead = Command(
         syntax: CommandSyntax(
             "lead", "from inside the service: wait for the lease, and print the term",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftClient
 internal import RaftWire
@@ -15,7 +16,7 @@ extension Flag {
 extension Command {
     /// The `raftctl leader` command, which prints the leader, or with `--here` tests whether this
     /// machine's peer leads.
-    static let leader = Command(
+    package static let leader = Command(
         syntax: CommandSyntax(
             "leader", "show the leader that a majority agrees on",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftClient
 internal import RaftConfiguration
@@ -14,7 +15,7 @@ extension Flag {
 extension Command {
     /// The `raftctl metrics` command, which prints the peers' metrics in the Prometheus text
     /// format.
-    static let metrics = Command(
+    package static let metrics = Command(
         syntax: CommandSyntax(
             "metrics", "print the peers' metrics in the Prometheus text format",
             explanation: """

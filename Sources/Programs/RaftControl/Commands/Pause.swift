@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+package import RaftControlKit
 internal import RaftGuard
 internal import RaftPOSIX
 internal import RaftVerdict
@@ -11,7 +12,7 @@ extension Command {
     /// The `raftctl pause` command, which suspends the leader's supervision of the service.
     ///
     /// The operator can then stop and start the service by hand.
-    static let pause = Command(
+    package static let pause = Command(
         syntax: CommandSyntax(
             "pause", "let you stop and start the service by hand, without a failover",
             explanation: """
@@ -66,7 +67,7 @@ extension Command {
     }
 
     /// The `raftctl resume` command, which ends a `raftctl pause`.
-    static let resume = Command(
+    package static let resume = Command(
         syntax: CommandSyntax(
             "resume", "end a pause, so that the cluster manages the service again",
             explanation: """

@@ -1,5 +1,6 @@
 internal import RaftClient
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
@@ -26,7 +27,7 @@ private let fencingHelp = """
 
 extension Command {
     /// The `raftctl put` command, which writes one key to the store.
-    static let put = Command(
+    package static let put = Command(
         syntax: CommandSyntax(
             "put", "write a key into the cluster's store",
             explanation: """
@@ -54,7 +55,7 @@ extension Command {
 
     /// The `raftctl delete` command, which removes one key from the store, or all keys with a
     /// prefix.
-    static let delete = Command(
+    package static let delete = Command(
         syntax: CommandSyntax(
             "delete", "remove a key from the cluster's store",
             explanation: """

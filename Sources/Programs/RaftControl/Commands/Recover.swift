@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -14,7 +15,7 @@ extension Flag {
 extension Command {
     /// The `raftctl recover` command, which lets the remaining peers continue as the cluster after
     /// a majority of the members is lost.
-    static let recover = Command(
+    package static let recover = Command(
         syntax: CommandSyntax(
             "recover", "continue with the remaining peers after a majority is lost",
             explanation: """
@@ -103,9 +104,8 @@ extension MembershipRecord {
 extension CommandContext {
     /// Returns the newest membership record of the peers that begin to answer in time.
     fileprivate func fetchNewestRecord(_ client: ClusterClient) throws -> MembershipRecord? {
-        let reports = try client.fetchMembersReports(
-            until: .now + min(timeout / 4, .milliseconds(800)))
-        return MembersStatus(client.configuration, reports).record
+        try client.fetchMembersReports(until: .now + min(timeout / 4, .milliseconds(800)))
+            .newestRecord
     }
 
     /// Returns the ids of the members that `--gone` lists by id or by host.

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftClient
 internal import RaftConfiguration
@@ -9,7 +10,7 @@ extension Flag {
 
 extension Command {
     /// The `raftctl rehearse` command, which proves that the service works on the other machines.
-    static let rehearse = Command(
+    package static let rehearse = Command(
         syntax: CommandSyntax(
             "rehearse", "run the service on each machine in turn, to prove that it works there",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -7,7 +8,7 @@ internal import RaftWire
 
 extension Command {
     /// The `raftctl state` command, which shows how each peer sees the cluster.
-    static let state = Command(
+    package static let state = Command(
         syntax: CommandSyntax(
             "state", "show how each peer sees the cluster",
             explanation: """

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftControlKit
 internal import RaftWire
 
 // These helpers send control requests, such as transfer, drain, undrain and vouch, to a single

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -15,7 +16,7 @@ extension Flag {
 extension Command {
     /// The `raftctl transfer` command, which asks the leader to hand over to another peer and waits
     /// for the result.
-    static let transfer = Command(
+    package static let transfer = Command(
         syntax: CommandSyntax(
             "transfer", "transfer the leadership to another peer",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import RaftWire
 
@@ -19,7 +20,7 @@ extension Command {
     /// A peer refuses to vote if it may have forgotten an earlier vote, for example because its
     /// disk is empty. With this command, the operator guarantees that the peer has forgotten
     /// nothing.
-    static let vouch = Command(
+    package static let vouch = Command(
         syntax: CommandSyntax(
             "vouch", "let a peer vote that is holding back its vote for safety",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -20,7 +21,7 @@ extension Flag {
 extension Command {
     /// The `raftctl wait` command, which waits until there is a leader, or with `--ready` until a
     /// rolling restart may go on.
-    static let wait = Command(
+    package static let wait = Command(
         syntax: CommandSyntax(
             "wait", "wait until a majority agrees on a leader",
             explanation: """

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -6,7 +7,7 @@ internal import RaftWire
 
 extension Command {
     /// The `raftctl watch` command, which prints every leader change until it is interrupted.
-    static let watch = Command(
+    package static let watch = Command(
         syntax: CommandSyntax(
             "watch", "print every change of leader as it happens",
             explanation: """

@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
+internal import RaftControlKit
 internal import RaftVerdict
 internal import RaftWire
 

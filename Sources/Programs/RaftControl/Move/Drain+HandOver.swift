@@ -1,3 +1,4 @@
+internal import RaftControlKit
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient

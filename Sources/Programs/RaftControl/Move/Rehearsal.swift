@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftConfiguration
+internal import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftText

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftControlKit
 internal import RaftPOSIX
 
 extension Flag {

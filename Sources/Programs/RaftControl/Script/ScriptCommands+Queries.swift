@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftClient
 internal import RaftCommandLine
+internal import RaftControlKit
 internal import RaftPOSIX
 internal import RaftVerdict
 internal import RaftWire

@@ -1,4 +1,5 @@
-internal import RaftCommandLine
+package import RaftCommandLine
+package import RaftControlKit
 internal import RaftPOSIX
 
 /// The commands of `raftctl run-cluster`, which read cluster files and query the peers for
@@ -7,16 +8,16 @@ internal import RaftPOSIX
 /// They print words and lines that a shell can read, so the script needs no JSON parser. They have
 /// a syntax of their own, which keeps them out of the help, the manual page and the completions of
 /// `raftctl`. The script builds `raftctl` from its own checkout, so the two may change together.
-enum ScriptCommands {
+package enum ScriptCommands {
     /// The first argument of `raftctl` that selects these commands.
-    static let name = "run-cluster"
+    package static let name = "run-cluster"
 
-    static let commands: [Command] =
+    package static let commands: [Command] =
         [.describePeers, .planChange, .applyFile, .chooseData, .suggestOtherFailover]
         + [.awaitFirstLeader, .awaitAgreement, .awaitService]
         + [.findFollower, .listMembers, .listAddresses, .lastElection, .servePage]
 
-    static let syntax = ProgramSyntax(
+    package static let syntax = ProgramSyntax(
         "raftctl \(name)", "work for run-cluster.sh",
         explanation: "Only run-cluster.sh uses these commands, and they may change at any time.",
         flags: [.configuration, .timeout, .script], commands: commands.map(\.syntax),

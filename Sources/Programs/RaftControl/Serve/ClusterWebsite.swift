@@ -1,3 +1,4 @@
+internal import RaftControlKit
 internal import RaftHTTP
 internal import RaftPOSIX
 internal import Raft

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftControlKit
 internal import RaftVerdict
 internal import RaftWire
 

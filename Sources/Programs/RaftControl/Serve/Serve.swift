@@ -1,4 +1,5 @@
-internal import RaftCommandLine
+package import RaftCommandLine
+package import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftClient
@@ -10,13 +11,13 @@ extension Flag {
     fileprivate static let here = Flag(
         "--here", .optional("ID"),
         "the peer that /leader, /health and /ready report on (default: this machine's)")
-    static let host = Flag(
+    package static let host = Flag(
         "--host", .required("NAME"),
         "another host name that clients may use; may be repeated")
 }
 
 extension Command {
-    static let serve = Command(
+    package static let serve = Command(
         syntax: CommandSyntax(
             "serve", "serve a live page, health checks and metrics over HTTP",
             explanation: """

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftControlKit
 internal import RaftVerdict
 internal import RaftWire
 

@@ -1,3 +1,4 @@
+internal import RaftControlKit
 internal import RaftStoreClient
 internal import RaftPOSIX
 internal import Raft

@@ -1,5 +1,6 @@
 internal import RaftAuthentication
 internal import RaftCommandLine
+internal import RaftControlKit
 internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
@@ -117,13 +118,6 @@ extension CommandContext {
         }
     }
 
-    /// Reads standard input to its end, but stops once more than `limit` bytes have arrived.
-    ///
-    /// The result is then longer than `limit`, so the caller can tell that the input is too long.
-    func readStandardInput(atMost limit: Int) throws -> [UInt8] {
-        try FileDescriptor.standardInput().readToEnd(atMost: limit + 1)
-    }
-
     /// Returns the command's first operand as a store key, and throws if it is not a valid key.
     func storeKey() throws -> StoreKey {
         try StoreKey(checking: arguments.operands[0].systemBytes)
@@ -139,20 +133,6 @@ extension Environment {
             return false
         }
         return !named.isEmpty && named != passed
-    }
-}
-
-extension ExitStatus {
-    /// Creates the exit status for a command that has failed with the given store error.
-    init(_ problem: StoreProblem) {
-        self =
-            switch problem.kind {
-            case .notFound, .conflict: .no
-            case .badRequest, .methodNotAllowed, .tooLarge: .usage
-            case .full: .full
-            case .busy, .unknown: .tryAgain
-            case .fenced, .standby, .forbidden: .forbidden
-            }
     }
 }
 
@@ -176,7 +156,7 @@ extension StoreProblem: CustomStringConvertible {
 
     /// Converts any error of a store command into a store error, so that `--json` can print it as
     /// an object.
-    init(reporting error: any Error) {
+    package init(reporting error: any Error) {
         let isUserError = error is UsageError || error is ConfigurationError
         self =
             error as? StoreProblem ?? StoreProblem(isUserError ? .badRequest : .unknown, "\(error)")
