@@ -108,7 +108,8 @@ final class Rollout {
     func require(_ hosts: [String]) throws {
         for (host, reason) in unreachable where hosts.contains(host) {
             throw CommandError(
-                "nothing has changed, because raftctl cannot work as root on \(host): \(reason)")
+                "nothing has changed, because raftctl cannot work as root on \(host): \(reason)",
+                details: ["To take the steps on each machine yourself, leave out --everywhere."])
         }
     }
 
