@@ -360,14 +360,11 @@ let byteModules = ["RaftChecksum", "RaftJSON", "RaftSHAInstructions", "RaftText"
 
 /// The modules that even a debug build optimizes.
 ///
-/// `RAFT_OPTIMIZE=1 swift test` adds the modules in which the long tests spend their time.
+/// `RAFT_OPTIMIZE=1 swift test` optimizes every library. CI uses that one build for the Swift tests,
+/// the simulator and the programs that it installs on test machines.
 let optimized: [String] =
     if isSet("RAFT_OPTIMIZE") {
-        byteModules + [
-            "Raft", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer", "RaftService",
-            "RaftGuard", "RaftClient", "RaftVerdict", "RaftSafetyChecker", "RaftExploration",
-            "RaftSimulation",
-        ]
+        package.targets.filter { $0.type == .regular }.map(\.name)
     } else if isSet("RAFT_DEBUG") {
         []
     } else {

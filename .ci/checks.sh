@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # The commands of .ci/steps that do not fit on one line there.
 #
-# .ci/run sets `step` to the name of the running step, and `state` to a directory for temporary files.
+# .ci/run sets `tier` to quick, plain or all, `step` to the name of the running step, and `state` to a directory for
+# temporary files.
 # shellcheck disable=SC2154
 
 # Runs a Python script, whose lines appear as it prints them. It resets SIGINT, because a background job ignores that
@@ -49,6 +50,17 @@ imports() {
     refuse_import "$(modules_of Service Programs Proof)" Sources/Peer
     refuse_import "$(modules_of Programs Proof)" Sources/Service
     refuse_import "$(modules_of Proof)" Sources/Programs '^Sources/Programs/raftsim/'
+}
+
+# Fails if a module starts a thread that the sanitizer never sees. RaftHost runs in the tests of RaftPeer and
+# RaftDaemon, and RaftControl in raftctl.
+threads() {
+    local module
+    for module in $(git grep --untracked -lE '\b(SystemThread|WorkerThread|BackgroundJobs)\b|pthread_create' \
+        -- 'Sources/*.swift' | cut -d/ -f3 | sort -u); do
+        [[ ,$threaded,RaftHost,RaftControl, == *,$module,* ]] ||
+            fail "$module starts a thread: add it to \"threaded\" in .ci/checks.sh"
+    done
 }
 
 # A pattern for the modules in these folders of Sources.
@@ -109,28 +121,33 @@ strict=(--scratch-path .build-docc --explicit-target-dependency-import-check err
     -Xswiftc -emit-symbol-graph -Xswiftc -emit-symbol-graph-dir -Xswiftc "$graphs"
     -Xswiftc -symbol-graph-minimum-access-level -Xswiftc package)
 
-# Builds all tests, with the symbol graphs for the documentation.
+tested=.build-docc/debug
+
+# Builds all programs and tests, with optimization and assertions, and with the symbol graphs for the documentation.
 strict_build() {
     mkdir -p "$graphs"
     RAFT_LONG_TESTS=1 RAFT_OPTIMIZE=1 build --build-tests "${strict[@]}"
     RAFT_LONG_TESTS=1 RAFT_OPTIMIZE=1 swift test "${strict[@]}" list --skip-build | .ci/check-test-list
 }
 
-built=.build/release
+released=.build/release
 
 # The build that users get. The optimizer can crash on code that a debug build accepts.
 release_build() {
     printf 'Building all programs with optimization; the first time takes five to ten minutes on two cores.\n'
     build -c release --static-swift-stdlib -debug-info-format none
     # Not every build system creates this link.
-    ln -sfnr "$(swift build -c release --show-bin-path)" "$built"
-    if grep -lF '12_RegexParser' "$built"/{raftd,raftctl}; then fail "regular expressions are linked: see TextSearch.swift"; fi
+    ln -sfnr "$(swift build -c release --show-bin-path)" "$released"
+    if grep -lF '12_RegexParser' "$released"/{raftd,raftctl}; then fail "regular expressions are linked: see TextSearch.swift"; fi
     # Releases are built with the glibc of Debian 12. A later one renames functions such as strtol.
     if [[ $(getconf GNU_LIBC_VERSION) == 'glibc 2.36' ]] &&
-        objdump -T "$built"/{raftd,raftctl,raftsim} | grep -E 'GLIBC_2\.3[56]|GLIBCXX_3\.4\.30'; then
+        objdump -T "$released"/{raftd,raftctl,raftsim} | grep -E 'GLIBC_2\.3[56]|GLIBCXX_3\.4\.30'; then
         fail "RHEL 9 lacks these symbols: see CRaftOldGlibc"
     fi
 }
+
+# Chooses the build whose programs go into the packages, and serve the steps that need `programs`.
+use_programs() { ln -sfnr "$1" .build/programs; }
 
 # Converts every catalogue; a broken link fails.
 documentation() {
@@ -155,7 +172,7 @@ documentation() {
 packages() {
     local place
     place=$(mktemp -d)
-    ./run-cluster.sh package --from "$built" "$place/raft.tar.gz"
+    ./run-cluster.sh package --from .build/programs "$place/raft.tar.gz"
     tar -xzf "$place/raft.tar.gz" -C "$place"
     # The installer's advice about the next steps would mislead, because this installation is only a trial.
     "$place/raft/install.sh" install --prefix "$place/prefix" >/dev/null
@@ -163,7 +180,12 @@ packages() {
     "$place/raft/install.sh" uninstall --prefix "$place/prefix" >/dev/null
     [[ -z $(find "$place/prefix" -type f) ]] || fail "uninstall leaves files in $place/prefix"
     rm -r "$place"
-    ./run-cluster.sh package --from "$built" .build/raft.deb
+    ./run-cluster.sh package --from .build/programs .build/raft.deb
+}
+
+package_lint() {
+    ./run-cluster.sh package --from "$released" "$state/raft.deb"
+    lintian --fail-on error "$state/raft.deb"
 }
 
 # The Swift tests -----------------------------------------------------------------------------------
@@ -189,20 +211,22 @@ clockless="^($units|$simulations)Tests\."
 
 # Starts the test program directly. `swift test` locks the build for as long as it runs, so the steps that use the build
 # would wait for each other.
-test_program() { run_tests .build-docc/debug/raftPackageTests.xctest --testing-library swift-testing "$@"; }
+test_program() { run_tests "$tested/raftPackageTests.xctest" --testing-library swift-testing "$@"; }
 
-unit_tests() { RAFT_LONG_TESTS=1 test_program --filter "^($units)Tests\."; }
-
-computing_tests() { RAFT_LONG_TESTS=1 test_program --filter "^($simulations)Tests\."; }
-
-clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip-build --skip "$clockless"; }
-
-# Runs the tests that are not marked .long. This must work without root, so a test that lacks a program or a right
-# is only noted for the report.
-quick_tests() {
-    RAFT_LONG_TESTS=0 test_program "$@" | grep -avE 'skipped: "(takes long;|needs )'
-    sed -nE 's/.*skipped: "(needs .*)"$/\1/p' "$state/$step.output" >>"$state/left-out"
+# Runs the chosen tests, but those that are marked .long only in the full tier. The quick tier must work without root,
+# so a test that lacks a program or a right is then only noted for the report.
+swift_tests() {
+    case $tier in
+    all) RAFT_LONG_TESTS=1 test_program "$@" ;;
+    plain) RAFT_LONG_TESTS=0 test_program "$@" | grep -avF 'skipped: "takes long;' ;;
+    quick)
+        RAFT_LONG_TESTS=0 test_program "$@" | grep -avE 'skipped: "(takes long;|needs )'
+        sed -nE 's/.*skipped: "(needs .*)"$/\1/p' "$state/$step.output" >>"$state/left-out"
+        ;;
+    esac
 }
+
+long_clock_tests() { readme_command 'RAFT_LONG_TESTS=1 swift test' --skip-build --skip "$clockless"; }
 
 # Checks that tests are skipped, and do not fail, if root has only the capabilities of a default Docker container.
 # The step clock-tests runs the same tests with all rights.
@@ -226,22 +250,31 @@ core_tests() {
 
 sanitized=(--sanitize=thread --scratch-path .build-tsan "${build_flags[@]}")
 
-# Only these modules have signal handlers, threads or child processes. raftctl starts threads only for --all, one for
+# These modules have threads or signal handlers, as `threads` checks. raftctl starts threads only for --all, one for
 # each cluster. So the program itself runs on five clusters, and the tests of RaftControl are left out.
-threaded=RaftPOSIX,RaftPeer,RaftDaemon,raftctl
+threaded=RaftPOSIX,RaftPeer,RaftDaemon,RaftResources,raftctl
 
 sanitized_build() { RAFT_ONLY=$threaded build --build-tests "${sanitized[@]}"; }
 
 sanitized_tests() {
     RAFT_LONG_TESTS=1 RAFT_ONLY=$threaded TSAN_OPTIONS=atexit_sleep_ms=0 \
-        run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel
+        run_tests swift test "${sanitized[@]}" --skip-build --disable-xctest --no-parallel --skip ^RaftResourcesTests
+}
+
+# The only threads of RaftResources are those that watch containers. They read the clock in every round, which would
+# hide their races without .ci/once.c.
+sanitized_containers() {
+    gcc -O2 -Wall -Werror -shared -fPIC -o "$state/once.so" .ci/once.c
+    run_tests env LD_PRELOAD="$state/once.so" RAFT_LONG_TESTS=1 TSAN_OPTIONS=atexit_sleep_ms=0 \
+        .build-tsan/debug/raftPackageTests.xctest --testing-library swift-testing --no-parallel \
+        --filter ContainerWatchTests
 }
 
 # The script ignores some exit statuses, so the sanitizer writes its reports to files.
 sanitized_raftctl() {
     local status=0
     TSAN_OPTIONS=atexit_sleep_ms=0:log_path=$state/race \
-        py Tests/System/Operating/several.py "$built/raftd" .build-tsan/debug/raftctl || status=$?
+        py Tests/System/Operating/several.py "$released/raftd" .build-tsan/debug/raftctl || status=$?
     if cat "$state"/race.* 2>/dev/null; then fail "the sanitizer has a report about raftctl"; fi
     return "$status"
 }
@@ -255,21 +288,25 @@ planted_bugs() { RAFT_DEBUG=1 py Tests/Proof/Mutants/run.py "$1"; }
 determinism() {
     local seed
     for seed in 7 8; do
-        "$built/raftsim" --seed "$seed" --trace --details >"$state/first.trace"
-        "$built/raftsim" --seed "$seed" --trace --details >"$state/second.trace"
+        .build/programs/raftsim --seed "$seed" --trace --details >"$state/first.trace"
+        .build/programs/raftsim --seed "$seed" --trace --details >"$state/second.trace"
         [[ -s $state/first.trace ]] || fail "the simulator told nothing"
         cmp "$state/first.trace" "$state/second.trace"
     done
 }
 
-# Checks that no fault breaks a promise. Each range of seeds is multiplied by `$2`, and then shifted by `$1`.
+# Checks that no fault breaks a promise, with the raftsim in the directory `$1`. Each range of seeds is shifted by `$2`,
+# and has `$3` percent of the length below.
 simulation() {
-    local from to line arguments
+    local programs=$1 shift=$2 percent=$3 from to line arguments first count
     while read -r from to line; do
         read -ra arguments <<<"$line"
-        arguments=(--seeds "$(($1 + from * $2))..<$(($1 + to * $2))" "${arguments[@]}" --jobs 2)
+        # Longer ranges lie further apart, so that they do not overlap.
+        first=$((shift + from * ((percent + 99) / 100)))
+        count=$((((to - from) * percent + 99) / 100))
+        arguments=(--seeds "$first..<$((first + count))" "${arguments[@]}" --jobs 2)
         printf 'raftsim %s\n' "${arguments[*]@Q}"
-        "$built/raftsim" "${arguments[@]}" </dev/null
+        "$programs/raftsim" "${arguments[@]}" </dev/null
     done <<END
 0   40  --peers all --fixed
 100 200 --peers all
@@ -287,17 +324,17 @@ simulation() {
 END
 }
 
-# Simulates seeds that no earlier run has tried, ten times as many as every change has to pass.
+# Simulates seeds that no earlier run has tried, ten times as many as a release has to pass.
 fresh_seeds() {
     local first=${RAFT_FIRST_SEED:-$((EPOCHSECONDS * 10000))} factor=${RAFT_SEED_FACTOR:-10}
     [[ $first:$factor =~ ^[1-9][0-9]*:[1-9][0-9]*$ ]] || fail "RAFT_FIRST_SEED and RAFT_SEED_FACTOR are positive numbers"
     printf 'To repeat this run: RAFT_FIRST_SEED=%d RAFT_SEED_FACTOR=%d .ci/run fresh-seeds\n' "$first" "$factor"
-    simulation "$first" "$factor"
+    simulation "$released" "$first" $((factor * 100))
 }
 
 # The numbers of distinct states of a peer and of a cluster of two.
 distinct() {
-    "$built/raftsim" explore --peers 2 --terms 1 "$@" | sed -nE 's/^peer states.* of which//p; /^states/p'
+    "$released/raftsim" explore --peers 2 --terms 1 "$@" | sed -nE 's/^peer states.* of which//p; /^states/p'
 }
 
 # Checks that the explorer hides no state by giving related times a common value.
@@ -311,7 +348,7 @@ compare_time_abstractions() {
 
 # Checks that no order of events breaks a promise. RaftExplorationTests has further searches.
 explorations() {
-    local raftsim=$built/raftsim
+    local raftsim=$released/raftsim
     "$raftsim" explore --peers 3 --terms 1 --wipes 1
     "$raftsim" explore --peers 2 --terms 2 --crashes 1 --entries 1
     "$raftsim" explore --peers 2 --terms 1 --crashes 1 --entries 2 --snapshots

@@ -1,4 +1,4 @@
-# Runs on each push and pull request, and before each release, what a change has to pass.
+# Runs what a change has to pass on each push and pull request. The release and the weekly run ask for the full tier.
 name: CI
 
 on:
@@ -6,6 +6,11 @@ on:
     branches: ["**"]
   pull_request:
   workflow_call:
+    inputs:
+      tier:
+        description: The argument for .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -24,4 +29,4 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run
+      - run: .ci/run ${{ inputs.tier }}

@@ -1,6 +1,6 @@
 # Makes a release of each tag such as v0.7.0: a Debian package and an archive of the programs for x86-64 and for arm64,
 # with the script that makes them on any machine, and an archive of the lessons. Nothing is built unless the tagged
-# commit passes CI.
+# commit passes the full tier of CI.
 name: Release
 
 on:
@@ -13,6 +13,8 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/ci.yml
+    with:
+      tier: all
 
   build:
     needs: test

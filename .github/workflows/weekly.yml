@@ -1,4 +1,4 @@
-# Runs once a week what takes too long for each change, or what can fail without any change. No release depends on it.
+# Runs once a week what takes too long for each change, or what can fail without any change.
 name: Weekly
 
 on:
@@ -10,6 +10,11 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    uses: ./.github/workflows/ci.yml
+    with:
+      tier: all
+
   modules:
     runs-on: ubuntu-24.04
     outputs:

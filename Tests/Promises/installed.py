@@ -2,6 +2,7 @@
 """Checks that machines keep working with what `raftctl init` and `join` of an earlier release wrote.
 
 usage: installed.py BIN                test these programs, or their Debian package, with all samples
+       installed.py BIN --distinct     test them with one sample for each set of installed files
        installed.py BIN NAME           test them with one sample
        installed.py BIN NAME --record  record the sample of a release with its own programs
 
@@ -270,17 +271,25 @@ def switch_to(name):
     return the_next_sample_follows
 
 
-def steps_of_all_samples():
-    """One part for each set of installed files, named after its first sample. Its last sample takes the last steps."""
+def samples_by_layout():
+    """The names of the samples, in one list for each set of installed files."""
     alike = {}
     earlier = {path.parent.name for path in HERE.glob("*/installed.json")} - {LAST_RELEASE}
     for name in [*sorted(earlier), LAST_RELEASE]:
         alike.setdefault(layout(name), []).append(name)
+    return list(alike.values())
+
+
+def parts(groups):
+    """One part for each list of samples, named after its first sample. Its last sample takes the last steps."""
     return {first: STEPS + [step for name in others for step in (switch_to(name), *STEPS)] + LAST_STEPS
-            for first, *others in alike.values()}
+            for first, *others in groups}
 
 
 if __name__ == "__main__":
+    if sys.argv[2:] == ["--distinct"]:
+        distinct = parts(names[-1:] for names in samples_by_layout())
+        sys.exit(run_parts(lambda place, package, _: Site(place, package), distinct))
     if sys.argv[2:]:
         sys.exit(run_steps(Site, [record] if "--record" in sys.argv else STEPS + LAST_STEPS))
-    sys.exit(run_parts(Site, steps_of_all_samples()))
+    sys.exit(run_parts(Site, parts(samples_by_layout())))

@@ -129,7 +129,7 @@ struct DefectTests {
     }
 
     @Test(
-        "the verdict, the failover and the drain keep their promises",
+        "the verdict, the failover and the drain keep their promises", .long,
         arguments: [(2, false), (17, false), (67, false), (7, true), (31, true)] as [(UInt64, Bool)]
     )
     func promises(seed: UInt64, hasResources: Bool) {

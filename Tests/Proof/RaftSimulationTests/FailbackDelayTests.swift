@@ -98,7 +98,7 @@ struct FailbackDelayTests {
 
     /// With a cleanup, the guard stops the service 110 ms before the end of the lease.
     @Test(
-        "the service returns only if a heartbeat renews the lease before the guard's stop",
+        "the service returns only if a heartbeat renews the lease before the guard's stop", .long,
         arguments: [(200, false), (300, true)])
     func shortLease(timeout: Int, returns: Bool) throws {
         var settings = ServiceSetup.command.settings(priorities: [2, 1, 1])

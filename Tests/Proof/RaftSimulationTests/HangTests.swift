@@ -15,7 +15,7 @@ struct HangTests {
     }
 
     @Test(
-        "drain --monitor undoes the deploy of such a version, and no other",
+        "drain --monitor undoes the deploy of such a version, and no other", .long,
         arguments: [ServiceSetup.address, .unit, .command, .standby], [false, true])
     func monitoredDrain(setup: ServiceSetup, hangs: Bool) {
         var run = cluster(setup, interval: 120)
@@ -24,7 +24,7 @@ struct HangTests {
     }
 
     @Test(
-        "drain --monitor accepts a worker that exits before its next check, but only with 0",
+        "drain --monitor accepts a worker that exits before its next check, but only with 0", .long,
         arguments: [ServiceSetup.command, .commandWithOnExitRestart], [0, 1])
     func monitoredWorker(setup: ServiceSetup, status: UInt32) {
         var run = cluster(setup, interval: 300)

@@ -23,17 +23,19 @@ sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 from cluster import check
 
-# The lane and the needs of each step. Unless a test gives it another command, a step prints "ran" and its name.
+# The tiers, the lane and the needs of each step. Unless a test gives it another command, a step prints "ran" and its
+# name.
 TABLE = {
-    "lint": "first -",
-    "build": "idle-1 -",
-    "one": "clock-1 build",
-    "two": "clock-2 build",
-    "three": "clock-1 two",
-    "four": "clock-2 -",
-    "short": "quick-1 build",
-    "end": "last -",
-    "rare": "weekly build",
+    "lint": "quick,plain,all first -",
+    "build": "- idle-1 -",
+    "one": "plain,all clock-1 build",
+    "two": "plain,all clock-2 build",
+    "three": "plain,all clock-1 two",
+    "four": "plain clock-2 -",
+    "short": "quick clock-1 build",
+    "long": "all idle-2 build",
+    "end": "plain,all last -",
+    "rare": "- last build",
 }
 
 
@@ -83,15 +85,34 @@ def an_unknown_name_runs_nothing():
         check((done.returncode, steps) == (64, []) and f'no step "{name}"' in done.stderr, done)
 
 
-def a_plain_run_has_everything_but_the_quick_and_weekly_steps():
+def a_plain_run_has_the_steps_of_its_tier_and_what_they_need():
     done, steps = ci()
     check(done.returncode == 0 and sorted(steps) == ["build", "end", "four", "lint", "one", "three", "two"], done)
     check((steps[0], steps[-1]) == ("lint", "end"), steps)
 
 
-def quick_has_the_first_lane_and_its_own_steps():
+def quick_has_the_steps_of_its_tier():
     done, steps = ci("quick")
     check((done.returncode, steps) == (0, ["lint", "build", "short"]), done)
+
+
+def all_has_the_steps_of_its_tier_side_by_side():
+    # Each of these two steps ends only when the other one has begun.
+    meeting = "touch {}; timeout 60 bash -c 'until [[ -e {} ]]; do sleep 0.1; done'; echo ran {}"
+    done, steps = ci("all", one=meeting.format("one", "two", "one"), two=meeting.format("two", "one", "two"))
+    check(done.returncode == 0 and sorted(steps) == ["build", "end", "lint", "long", "one", "three", "two"], done)
+
+
+def a_step_with_a_line_for_each_tier_runs_as_the_tier_says():
+    table = TABLE | {"two": "plain clock-2 - echo ran less\ntwo all clock-2 build"}
+    for words, expected in ((("two",), ["less"]), (("quick", "two"), ["less"]), (("all", "two"), ["build", "two"])):
+        done, steps = ci(*words, table=table)
+        check((done.returncode, steps) == (0, expected), done)
+
+
+def the_command_that_repeats_a_failure_keeps_the_tier():
+    done, _ = ci("all", long="false")
+    check(failures_and_last_line(done.stdout) == (["long"], ".ci/run all long"), done)
 
 
 def a_failure_or_a_skipped_test_holds_back_only_the_steps_that_need_it():
@@ -126,8 +147,8 @@ def a_process_that_a_step_leaves_behind_does_not_hold_up_the_run():
 
 
 def a_table_that_could_lose_a_step_or_wait_for_ever_is_refused():
-    for row in ("clock-1 end", "clock-1 rare", "clock-1 missing", "clock-3 -", "last - false\nextra last -",
-                "last -\nother last -"):
+    for row in ("all clock-1 end", "all clock-1 missing", "all clock-3 -", "plain,all last - false\nextra all last -",
+                "all last -\nother all last -", "plain,al last -", "last -"):
         done, steps = ci(table=TABLE | {"extra": row})
         check((done.returncode, steps) == (1, []) and "in .ci/steps, extra" in done.stderr, done)
 
@@ -202,8 +223,10 @@ def a_misspelt_module_is_refused_with_the_valid_names():
 
 def main():
     for test in (the_list_has_one_name_on_each_line, named_steps_run_after_what_they_need,
-                 an_unknown_name_runs_nothing, a_plain_run_has_everything_but_the_quick_and_weekly_steps,
-                 quick_has_the_first_lane_and_its_own_steps,
+                 an_unknown_name_runs_nothing, a_plain_run_has_the_steps_of_its_tier_and_what_they_need,
+                 quick_has_the_steps_of_its_tier, all_has_the_steps_of_its_tier_side_by_side,
+                 a_step_with_a_line_for_each_tier_runs_as_the_tier_says,
+                 the_command_that_repeats_a_failure_keeps_the_tier,
                  a_failure_or_a_skipped_test_holds_back_only_the_steps_that_need_it,
                  one_run_names_the_failures_of_all_lanes, a_step_is_not_run_if_a_need_of_its_need_has_failed,
                  a_process_that_a_step_leaves_behind_does_not_hold_up_the_run,

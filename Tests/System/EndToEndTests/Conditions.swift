@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-// Other test targets have a symbolic link to this file. `.ci/run` fails if any test is skipped.
+// Other test targets have a symbolic link to this file. `.ci/run all` fails if any test is skipped.
 
 extension Trait where Self == ConditionTrait {
     /// Skips a test if one of these programs is not in `PATH`.
